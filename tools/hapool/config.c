@@ -4,6 +4,7 @@
 #include "tools/hapool/hapool.h"
 
 #include <openssl/crypto.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -73,6 +74,20 @@ read_secrets(unsigned wanted, struct hapool_config *out, struct err *err)
 }
 
 static int
+read_cluster_id(struct hapool_config *out, struct err *err)
+{
+    uint64_t id;
+
+    if (config_parse_cluster_id("HA_CLUSTER_ID", out->cluster_id, &id, err) != HA_OK) {
+        return HA_EINVAL;
+    }
+    if (id != 0) {
+        (void)snprintf(out->cluster_id, sizeof out->cluster_id, "%016llx", (unsigned long long)id);
+    }
+    return HA_OK;
+}
+
+static int
 read_all(const struct hapool_driver *driver, struct hapool_config *out, struct err *err)
 {
     if (read_nodes("PRIMARY_IP", out, err) != HA_OK) {
@@ -83,7 +98,8 @@ read_all(const struct hapool_driver *driver, struct hapool_config *out, struct e
     }
     if (read_nodes("REPLICAS_IP", out, err) != HA_OK ||
         read_nodes("READER_IPS", out, err) != HA_OK ||
-        read_secrets(driver->secrets, out, err) != HA_OK || driver->read(out, err) != HA_OK) {
+        read_secrets(driver->secrets, out, err) != HA_OK || driver->read(out, err) != HA_OK ||
+        read_cluster_id(out, err) != HA_OK) {
         return HA_EINVAL;
     }
     qsort(out->nodes, out->n_nodes, HAPOOL_ADDRESS_MAX, compare_nodes);

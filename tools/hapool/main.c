@@ -198,9 +198,17 @@ static void
 learn(struct hapool *h)
 {
     uint8_t before[sizeof h->fact];
+    const uint32_t foreign = h->fact.foreign;
 
     memcpy(before, &h->fact, sizeof before);
     hapool_agents_fact(h->agents, &h->fact);
+    for (unsigned i = 0; i < h->config.n_nodes; i++) {
+        if (((h->fact.foreign & ~foreign) >> i & 1) != 0) {
+            hapool_say("cluster",
+                       "%s is refused: two clusters answer, or another one than before",
+                       h->config.nodes[i]);
+        }
+    }
     if (h->fact.n_new > 0) {
         add_members(h, &h->fact);
         hapool_agents_fact(h->agents, &h->fact); /* which now tells of those, too */

@@ -270,6 +270,48 @@ a_standby_that_is_removed_loses_its_readers(void **state)
     assert_int_equal(aims.of[AIM_READ].gone, third);
 }
 
+#define OWN "{\"cluster_id\":\"00000000000000aa\"}"
+#define OTHER "{\"cluster_id\":\"00000000000000bb\"}"
+
+static void
+another_cluster_is_refused_until_all_nodes_are_its_members(void **state)
+{
+    struct aims aims = {0};
+
+    (void)state;
+    for (int who = 1; who <= 3; who++) {
+        say_more(who, WELL, 3, OWN);
+    }
+    aim_update(&aims, &CONFIG, &fact, now);
+    assert_int_equal(aims.primary, 1);
+    say(3, (struct said){0});
+    say(2, (struct said){0});
+    say_more(1, WELL, 3, OTHER);
+    say_more(2, WELL, 3, OTHER);
+    assert_string_equal(fact.primary, "");
+    assert_int_equal(fact.foreign, 3);
+    aim_update(&aims, &CONFIG, &fact, now);
+    assert_int_equal(aims.of[AIM_WRITE].hosts | aims.of[AIM_READ].hosts, 0);
+    say_more(3, WELL, 3, OTHER);
+    assert_string_equal(fact.primary, "10.0.0.1");
+}
+
+static void
+a_gateway_that_starts_between_two_clusters_goes_by_its_variable(void **state)
+{
+    struct hapool_config bound = CONFIG;
+
+    (void)state;
+    say_more(3, (struct said){2, 3, true}, 3, OWN);
+    say_more(1, WELL, 3, OTHER);
+    say_more(2, WELL, 3, OTHER);
+    assert_int_equal(fact.reign, 0);
+    (void)snprintf(bound.cluster_id, sizeof bound.cluster_id, "00000000000000aa");
+    assert_non_null(voices_weigh(&voices, &bound, now, &fact));
+    assert_string_equal(fact.primary, "10.0.0.3");
+    assert_true(fact.is_harmful[0] && fact.is_harmful[1]);
+}
+
 int
 main(void)
 {
@@ -279,6 +321,9 @@ main(void)
         cmocka_unit_test_setup(a_holder_that_has_stopped_speaking_is_judged_by_the_others, begin),
         cmocka_unit_test_setup(a_server_is_never_new_by_one_voice, begin),
         cmocka_unit_test_setup(an_expelled_member_has_no_voice_even_when_it_is_the_last, begin),
+        cmocka_unit_test_setup(another_cluster_is_refused_until_all_nodes_are_its_members, begin),
+        cmocka_unit_test_setup(a_gateway_that_starts_between_two_clusters_goes_by_its_variable,
+                               begin),
         cmocka_unit_test_setup(who_leads_raft_says_who_is_away, begin),
         cmocka_unit_test_setup(only_the_holder_begins_a_hold_and_takes_it_back, begin),
         cmocka_unit_test_setup(a_hold_lasts_until_the_next_reign_is_opened, begin),

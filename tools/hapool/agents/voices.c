@@ -265,12 +265,33 @@ take_own_voices(struct voices *voices,
     for (unsigned i = 0; i < config->n_nodes; i++) {
         const struct voice *voice = find(voices, config->nodes[i]);
 
-        if (voice != NULL) {
+        if ((out->foreign >> i & 1) != 0) {
+            out->is_harmful[i] = true;
+            out->is_standby[i] = false;
+        } else if (voice != NULL) {
             out->drain_id[i] = voice_drain_id(voice);
             out->is_unheard[i] = voice->was_asked && voice->picture == NULL &&
                                  now - voice->heard_at >= VOICES_UNHEARD_MS;
         }
     }
+}
+
+static const char *
+cluster_of(const struct voice *voice)
+{
+    return text_of(voice == NULL ? NULL : voice->picture, "cluster_id");
+}
+
+/* A bit for each node that belongs to another cluster. */
+static uint32_t
+find_foreign(struct voices *voices, const struct hapool_config *config)
+{
+    const char *said[HAPOOL_NODES_MAX];
+
+    for (unsigned i = 0; i < config->n_nodes; i++) {
+        said[i] = cluster_of(find(voices, config->nodes[i]));
+    }
+    return allegiance_judge(&voices->allegiance, config, said, voices_are_all_asked(voices));
 }
 
 const struct voice *
@@ -285,7 +306,10 @@ voices_weigh(struct voices *voices,
     for (unsigned i = 0; i < config->n_nodes; i++) {
         enter(voices, config->nodes[i], true);
     }
-    for (size_t i = 0; i < VOICES_MAX; i++) {
+    const uint32_t foreign = find_foreign(voices, config);
+    const bool is_undecided = foreign != 0 && voices->allegiance.cluster_id[0] == 0;
+
+    for (size_t i = 0; i < VOICES_MAX && !is_undecided; i++) {
         struct voice *voice = &voices->at[i];
         struct claim *claim = &all.at[all.n];
 
@@ -293,9 +317,11 @@ voices_weigh(struct voices *voices,
         claim->holder = text_of(json_object_get(voice->picture, "reign"), "holder");
         voice->is_expelled |= voice->is_admitted && is_expelled(voices, voice->address);
         all.n += voice->is_admitted && !voice->is_expelled &&
+                 !allegiance_refuses(&voices->allegiance, cluster_of(voice)) &&
                  hapool_fact_read(config, voice->picture, &claim->fact);
     }
     memset(out, 0, sizeof *out);
+    out->foreign = foreign;
     if ((best = choose(voices, &all, now)) == NULL) {
         return NULL;
     }
@@ -304,6 +330,7 @@ voices_weigh(struct voices *voices,
     }
     admit_members(voices, &all, best->voice);
     *out = best->fact;
+    out->foreign = foreign;
     if (strcmp(out->primary, best->holder) != 0 || !is_admitted(voices, out->primary)) {
         out->primary[0] = 0;
         out->is_opened = false;

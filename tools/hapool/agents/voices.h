@@ -18,6 +18,7 @@
 
 #include <jansson.h>
 
+#include "tools/hapool/agents/allegiance.h"
 #include "tools/hapool/hapool.h"
 
 #define VOICES_MAX (2 * HAPOOL_NODES_MAX)
@@ -37,6 +38,7 @@ struct voice {
 struct voices {
     struct voice at[VOICES_MAX];
     uint64_t confirmed_reign; /* the last that two have named */
+    struct allegiance allegiance;
 };
 
 /* Keeps a copy of the picture. NULL: the agent has fallen silent. */

@@ -111,6 +111,10 @@ aim_update(struct aims *aims,
     if (fact->reign != 0) {
         take_nodes(aims, config, fact);
     }
+    /* Without news the servers of before stay, but not one that another cluster has taken. */
+    aims->primary &= ~fact->foreign;
+    aims->standbys &= ~fact->foreign;
+    aims->unfit |= fact->foreign;
     take_hold(aims, config, fact, now);
     /* A primary that is merely unheard may be well: its transactions run on until another opens. */
     aims->of[AIM_WRITE] = (struct aim){.hosts = aims->primary,

@@ -206,6 +206,13 @@ close_without_primary(const struct hapool_config *config,
                                 ? fact->led_term != 0 && !fact->has_standby_leader
                                 : view->has_nodes && !has_primary(view, fact->primary);
 
+    /* That cluster's agents tell Pgpool of their own primary, and its fence is open. */
+    if (fact->foreign != 0 && (fact->primary[0] == 0 || is_lacking)) {
+        out_note(config->run_dir,
+                 PGPOOL_CLOSED,
+                 "a server belongs to another cluster; hactl status says which");
+        return true;
+    }
     since = !is_lacking ? 0 : since != 0 ? since : now;
     const bool is_closed = is_lacking && pgpool_is_one_server(config, fact) &&
                            (config->port_read != 0 || now - since < config->wait_ms);
