@@ -91,6 +91,9 @@ read_wish(const struct options *o, struct wish *w, const char **leaver, const ch
 {
     const char *verb = o->words[0];
 
+    if (o->n_words > 3) {
+        return false;
+    }
     if (strcmp(verb, "cancel") == 0) {
         return o->n_words == 1;
     }
@@ -344,7 +347,7 @@ members_change(struct context *c)
 
     if (!read_wish(&c->options, &w, &leaver, &comer)) {
         (void)fputs("hactl: members: allowed: add ADDRESS [voter|reader|witness], remove NODE, "
-                    "replace NODE ADDRESS, cancel\n",
+                    "replace NODE ADDRESS, cancel, move NODE=ADDRESS...\n",
                     c->err);
         return EXIT_USAGE;
     }

@@ -12,10 +12,12 @@
 #include "tools/hactl/gateway/uri.h"
 #include "tools/hactl/log/story.h"
 #include "tools/hactl/membership/members.h"
+#include "tools/hactl/membership/move.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/output/plain.h"
 #include "tools/hactl/site/site.h"
 #include "tools/hactl/status/advice.h"
+#include "tools/hactl/status/identity.h"
 #include "tools/hactl/status/list.h"
 #include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"
@@ -104,14 +106,21 @@ why_json(const struct advice *advice)
     return json_sprintf("%s%s%s", advice->why, advice->cost[0] == 0 ? "" : ". ", advice->cost);
 }
 
-/* The picture with why there is no primary, and what to do. */
+/* The picture with why there is no primary, and what to do. Advice and notice may be NULL. */
 static void
-print_advised(const struct context *c, const json_t *best, const struct advice *advice)
+print_json(const struct context *c, const json_t *best, const struct advice *advice, json_t *notice)
 {
     json_t *copy = json_deep_copy(best);
 
-    (void)json_object_set_new(
-        copy, "no_primary", json_pack("{s:o, s:s}", "why", why_json(advice), "do", advice->act));
+    if (notice != NULL) {
+        (void)json_object_set(copy, "notice", notice);
+    }
+    if (advice != NULL) {
+        (void)json_object_set_new(
+            copy,
+            "no_primary",
+            json_pack("{s:o, s:s}", "why", why_json(advice), "do", advice->act));
+    }
     render_json_new(copy, c->out);
 }
 
@@ -245,16 +254,19 @@ show_cluster(struct context *c,
     if (best != NULL) {
         const bool is_lost = advice_read(&answers, best, &advice);
         const json_t *is_ready = json_object_get(json_object_get(best, "readiness"), "is_ready");
+        json_t *notice = identity_notice(c, &answers, best);
+        const bool is_split = strcmp(picture_text(notice, "code"), "two_clusters") == 0;
 
-        status = is_lost                                  ? EXIT_NO
-                 : has_verdict && json_is_false(is_ready) ? EXIT_NOT_READY
-                                                          : EXIT_YES;
-        if (is_lost && c->options.is_json) {
-            print_advised(c, best, &advice);
-        } else if (c->options.is_json) {
-            render_json(best, c->out);
+        status = is_lost                                                ? EXIT_NO
+                 : has_verdict && (json_is_false(is_ready) || is_split) ? EXIT_NOT_READY
+                                                                        : EXIT_YES;
+        if (c->options.is_json) {
+            print_json(c, best, is_lost ? &advice : NULL, notice);
         } else {
-            if (is_lost) {
+            identity_print(notice, c->out);
+            if (is_lost && identity_replaces_advice(notice, best)) {
+                (void)fputs(NO_PRIMARY "\n", c->out);
+            } else if (is_lost) {
                 print_outage(c, best, NO_PRIMARY, &advice, c->out);
                 (void)fputs(MANUAL_LINE("there-is-no-primary"), c->out);
             } else if (has_verdict) {
@@ -266,6 +278,7 @@ show_cluster(struct context *c,
             print_own_problems(c, &answers, best);
             tell_waiting(c, &answers);
         }
+        json_decref(notice);
     }
     answers_free(&answers);
     return status;
@@ -312,6 +325,12 @@ verb_guarantee(struct context *c)
 enum exit_status
 verb_members(struct context *c)
 {
+    if (c->options.n_words > 0 && strcmp(c->options.words[0], "move") == 0) {
+        return members_move(c);
+    }
+    if (c->options.dead != NULL) { /* the first release took every option with this verb */
+        (void)fputs("hactl: warning: members ignores --dead\n", c->err);
+    }
     if (c->options.n_words > 0) {
         return members_change(c);
     }
