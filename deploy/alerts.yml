@@ -414,6 +414,14 @@ groups:
           summary: "the disk of HA_STATE_DIR of {{ $labels.instance }} is nearly full"
           description: "Free space there: when it is full, the agent ends, and its PostgreSQL with it (rule 152)."
 
+      - alert: HawserTwoClusters
+        expr: hawser_other_cluster_agents > 0
+        labels: {severity: critical}
+        annotations:
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#two-clusters"
+          summary: "an agent of another cluster speaks to {{ $labels.instance }}"
+          description: "Clients may get the wrong data. hactl status says which nodes those are (rule 872)."
+
       - alert: HawserFalseClaims
         expr: increase(hawser_false_claims_total[2m]) > 0
         for: 3m

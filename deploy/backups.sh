@@ -54,6 +54,7 @@ wait_restored() {
     local failure silent_since=$SECONDS
     while :; do
         see_status || true
+        learn_cluster
         failure=${seen[restore.failure]:+Restore fails: ${seen[restore.failure]}}
         doing "restoring${seen[progress]:+: ${seen[progress]}}"
         if [ -n "${seen[restored]}" ]; then

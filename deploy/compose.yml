@@ -34,6 +34,7 @@ x-database: &database
     HA_STANDBY_READS: ${HA_STANDBY_READS:-fresh}
     HA_LEASE_MS: ${HA_LEASE_MS:-2000}
     PGPOOL_HOSTS: 10.74.20.20
+    HA_CLUSTER_FILE: /var/lib/hawser-cluster/id
     POSTGRES_PASSWORD_FILE: /run/secrets/superadmin_pass
     REPLICATION_PASSWORD_FILE: /run/secrets/replication_pass
     HA_CLUSTER_SECRET_FILE: /run/secrets/ha_secret
@@ -77,20 +78,20 @@ services:
     <<: *database
     hostname: db1
     networks: {members: {ipv4_address: 10.74.20.11}}
-    volumes: ["db1:/var/lib/postgresql", "secrets:/run/secrets:ro"]
+    volumes: ["db1:/var/lib/postgresql", "cluster:/var/lib/hawser-cluster", "secrets:/run/secrets:ro"]
     ports: ["127.0.0.1:${HA_HTTP_PORT:-8008}:8008"]
 
   db2:
     <<: *database
     hostname: db2
     networks: {members: {ipv4_address: 10.74.20.12}}
-    volumes: ["db2:/var/lib/postgresql", "secrets:/run/secrets:ro"]
+    volumes: ["db2:/var/lib/postgresql", "cluster:/var/lib/hawser-cluster", "secrets:/run/secrets:ro"]
 
   db3:
     <<: *database
     hostname: db3
     networks: {members: {ipv4_address: 10.74.20.13}}
-    volumes: ["db3:/var/lib/postgresql", "secrets:/run/secrets:ro"]
+    volumes: ["db3:/var/lib/postgresql", "cluster:/var/lib/hawser-cluster", "secrets:/run/secrets:ro"]
 
   pgpool:
     <<: *confined
@@ -121,4 +122,4 @@ networks:
     ipam:
       config: [{subnet: 10.74.20.0/24, ip_range: 10.74.20.128/25}]
 
-volumes: {db1: {}, db2: {}, db3: {}, secrets: {}, gateway-secrets: {}}
+volumes: {db1: {}, db2: {}, db3: {}, cluster: {}, secrets: {}, gateway-secrets: {}}

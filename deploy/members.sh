@@ -133,9 +133,9 @@ plan_members() {
 file_of_members() {
     local service name names
     local -A value=([PRIMARY_IP]=$MEMBERS_PRIMARY_IP [REPLICAS_IP]=$MEMBERS_REPLICAS_IP [READER_IPS]=$READER_IPS
-        [WITNESS_IPS]=${WITNESS_IPS:-} [HA_JOIN]=$only_joins)
+        [WITNESS_IPS]=${WITNESS_IPS:-} [HA_JOIN]=$only_joins [HA_CLUSTER_ID]=$(id_for_tasks))
     for service in database ${witness:+witness} pgpool pgbouncer; do
-        names=(PRIMARY_IP REPLICAS_IP READER_IPS)
+        names=(PRIMARY_IP REPLICAS_IP READER_IPS HA_CLUSTER_ID)
         [[ $service = pg* ]] || names+=(WITNESS_IPS HA_JOIN)
         printf '  %s:\n    environment:\n' "$service"
         for name in "${names[@]}"; do echo "      $name: '{{index .Service.Labels \"hawser.$name\"}}'"; done

@@ -73,13 +73,15 @@ is_swarm_done() {
 wait_for_primary() {
     local until=$((SECONDS + PRIMARY_SECONDS)) since=$SECONDS n_tries=0 why said
     doing "waiting for $PRIMARY_IP to be the primary"
-    while see_status || true; [ "${seen[head]:-} ${seen[declaration.primary]:-}" != "$PRIMARY_IP $PRIMARY_IP" ]; do
+    while see_status || true; learn_cluster
+        [ "${seen[head]:-} ${seen[declaration.primary]:-}" != "$PRIMARY_IP $PRIMARY_IP" ]; do
+        [[ -z ${seen[notice.command]:-} || -n ${seen[head]:-} ]] || give_up_primary "the members have other addresses"
         # The first primary may have hours of init scripts or of a copy before it.
         [[ -n $wait || -z ${seen[is_founder]:-} ]] || return 0
         # A standby cluster may wait for its source to let it in.
         [[ -n $wait${seen[head]:-} || "${seen[site.role]} ${seen[declaration.primary]}" != "standby $PRIMARY_IP" ]] || return 0
         why=${seen[obstacle]:-${seen[why]:-no agent tells why}}
-        [ -n "${seen[cluster_id]:-}" ] || why="no cluster answers yet"
+        [ -n "${seen[cluster_id]:-}" ] || why=${seen[obstacle]:-no cluster answers yet}
         doing "waiting for $PRIMARY_IP to be the primary: $why"
         [ -n "${seen[obstacle]:-}" ] && is_swarm_done || since=$SECONDS
         ((SECONDS < until && SECONDS - since < OBSTACLE_SECONDS)) || give_up_primary "$why"

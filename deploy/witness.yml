@@ -15,6 +15,7 @@ services:
       REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
       WITNESS_IPS: ${WITNESS_IPS:-}
       READER_IPS: ${READER_IPS:-}
+      HA_CLUSTER_ID: ${HA_CLUSTER_ID:-}
       STANDBY_OF: ${STANDBY_OF:-}
       HA_OTHER_SITE: ${HA_OTHER_SITE:-}
       MY_NODE_HOSTNAME: "{{.Node.Hostname}}"

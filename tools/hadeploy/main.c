@@ -97,6 +97,10 @@ tell_primary(const json_t *status)
     TELL("seen readers=%s", others(status, true));
     TELL("seen number=%lld", (long long)picture_int(status, "declaration.number"));
     TELL("seen why=%s", *why != '\0' && wanted != holder ? why : picture_text(wanted, "why"));
+    if (picture_text(status, "cluster_id")[0] == 0 &&
+        strcmp(picture_text(status, "notice.code"), "awaits_cluster") == 0) {
+        TELL("seen obstacle=the nodes are empty, and wait for the cluster that this stack has had");
+    }
     if (wanted == NULL || picture_text(status, "cluster_id")[0] == 0) {
         return;
     }
@@ -132,7 +136,7 @@ pick(const json_t *status)
     size_t i;
 
     for (char **path = items("cluster_id declaration.primary declaration.failover declaration.sync "
-                             "site.role restored restore.failure");
+                             "site.role restored restore.failure notice.code notice.command");
          *path != NULL;
          path++) {
         TELL("seen %s=%s", *path, picture_text(status, *path));

@@ -44,8 +44,12 @@ case "$1 $2" in
     *.Env*) printf '%s' "${SETTINGS:-}" ;;
     *) exit 1 ;;
     esac ;;
+"config ls") [[ $4 != *hawser.cluster* ]] || echo "${KEPT_ID:-}" ;;
+"config create" | "config rm") echo "$*" >>"$0.typed" ;;
+"volume inspect") [ -n "${HAS_VOLUME:-}" ] ;;
 "secret inspect") [[ ! "${NO_SECRETS:-}" =~ $3 ]] ;;
 "service ps") [[ $* != *_check_*_database ]] || { echo "${PROBED:-Complete}"; exit; }
+    [[ $* != *_check_*_volumes ]] || { echo "$VOLUMES"; exit; }
     [[ $* != *_check_* ]] || { echo Complete; exit; }
     echo 'node2: "port is already allocated"' ;;
 "stack --help") echo "  config " ;;
@@ -59,6 +63,8 @@ case "$1 $2" in
 "network inspect") [[ $* = *absent ]] || echo swarm ;;
 "service update") echo "$*" >&2 ;;
 "stack deploy") printf '%s' "${DEPLOYED:-}" >&2; echo "planned: $HACTL_PLANNED"
+    for word in "$@"; do [ ! -f "$word" ] || grep -m 1 ' hawser.HA_CLUSTER_ID' "$word"
+    done >>"$0.typed"
     echo "${AFTER:-$(as_deployed)}" >"$0.status" ;;
 "stack ps") printf '%s' "${TASKS:-}" ;;
 "run --rm" | "exec -e" | "exec c1")

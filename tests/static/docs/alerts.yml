@@ -159,6 +159,21 @@ tests:
               summary: "a still runs the programs or variables from before"
               description: "hactl status says why the cluster cannot spare it for a restart."
 
+  - name: two clusters meet
+    interval: 15s
+    input_series:
+      - {series: 'hawser_other_cluster_agents{scope="s",instance="a"}', values: '1+0x30'}
+      - {series: 'hawser_other_cluster_agents{scope="s",instance="b"}', values: '0+0x30'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: HawserTwoClusters
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: s, instance: a}
+            exp_annotations:
+              runbook_url: "troubleshooting.html#two-clusters"
+              summary: "an agent of another cluster speaks to a"
+              description: "Clients may get the wrong data. hactl status says which nodes those are (rule 872)."
+
   - name: somebody speaks under a false name, and a member is expelled
     interval: 15s
     input_series:
