@@ -30,6 +30,8 @@ TESTS = {
         "integration a_broken_link_is_named_and_moves_the_leadership"],
     "a closed port": ["integration a_primary_with_a_closed_port_gives_way_and_loses_nothing"],
     "replacing a member": ["integration a_lost_state_directory_is_replaced"],
+    "no second cluster": ["integration empty_nodes_wait_for_the_cluster_that_they_have_had"],
+    "other addresses": ["integration all_members_get_other_addresses_and_keep_everything"],
     "the fence": ["fence each_kind_of_work_is_refused_and_leaves_nothing",
                   "fence no_ack_after_expiry_when_the_agent_is_stopped",
                   "fence a_cancelled_wait_for_a_standby_is_not_acknowledged"],

@@ -6,7 +6,6 @@ import shutil
 from members import redeploy, wait_members, without
 from clusters import labs, no_two_primaries_and_none_lost, wait_settled
 from harness import check, only_full
-from scenarios_refuse import refuses
 
 
 def three_and_a_spare(run):
@@ -50,8 +49,9 @@ def refuse_double(lab, double, victim):
             x for x in n.log_text().splitlines()
             if "two agents" in x and all(ip in x for ip in sources)])
         check(len(said) == 1, f"{n.name} says it {len(said)} times")
-    told = lab.hactl("status").stdout
-    check("NODE_IP" in told and double.ip in told, f"hactl status does not tell: {told}")
+    told = lab.hactl("status")
+    check("NODE_IP" in told.stdout and double.ip in told.stdout,
+          f"hactl status does not tell: {told}")
 
 
 @only_full
@@ -77,7 +77,11 @@ def a_cloned_machine_changes_nothing(run):
         for victim in (n3, n1):
             labs.run("cp", "-a", f"{victim.dir}/data", n4.dir, check=False)  # files come and go
             n4.env.clear()
-            refuses(lab, n4, [f"HA_STATE_DIR is that of {victim.ip}, and this is {n4.ip}"])
+            n4.start()
+            n4.wait_logged(f"HA_STATE_DIR is that of {victim.ip}, and this is {n4.ip}")
+            labs.wait_for("the copy to wait", lambda: n4.metric("hawser_awaits_move") == 1)
+            check(not n4.postmaster(check=False), f"the copy of {victim.name} runs a server")
+            n4.power_off()
             refuse_double(lab, n4, victim)
             check(not n4.is_writable(), f"the copy of {victim.name} takes writes")
             n4.power_off()

@@ -1,0 +1,97 @@
+"""Nodes that boot without their volumes found no second cluster; where one exists, all say so."""
+import os
+import shutil
+
+from clusters import labs, wait_settled
+from harness import check, only_full, read, scenario
+from scenarios_refuse import refuses
+
+AWAITS = "waits for cluster"
+
+
+def boot_without_volumes(lab, nodes, **env):
+    for n in lab.nodes:
+        n.power_off()
+    for n in nodes:
+        os.rename(f"{n.dir}/data", f"{n.dir}/disk")
+        n.start(**env)
+
+
+def bring_volumes_back(lab, nodes):
+    for n in nodes:
+        n.power_off()
+        shutil.rmtree(f"{n.dir}/data")
+        os.rename(f"{n.dir}/disk", f"{n.dir}/data")
+    for n in lab.nodes:
+        if not n.init:
+            n.start()
+
+
+def found_nothing(lab, nodes):
+    for n in nodes:
+        n.wait_logged(AWAITS)
+    labs.let_pass(4)  # founders listen for two seconds
+    check(not any(n.status()["cluster_id"] for n in nodes), "a second cluster was founded")
+    said = lab.hactl("status")
+    check(said.returncode == 1 and said.stdout.startswith("EMPTY: "), said.stdout)
+    check(nodes[0].metric("hawser_awaits_cluster") == 1, "the metric does not say so")
+
+
+@scenario
+def empty_nodes_wait_for_the_cluster_that_they_have_had(run):
+    """n1 remembers the cluster in a file. Then all know it by the variable."""
+    lab = run.cluster()
+    n1, n2, n3 = lab.nodes
+    n1.sql("CREATE TABLE t AS SELECT 1 i")
+    cluster_id = n1.status()["cluster_id"]
+    n1.power_off()
+    n1.start(HA_CLUSTER_FILE=f"{n1.dir}/cluster-id")
+    labs.wait_for("the file", lambda: read(f"{n1.dir}/cluster-id").startswith(cluster_id))
+    boot_without_volumes(lab, [n1])
+    found_nothing(lab, [n1])
+    bring_volumes_back(lab, [n1])
+    boot_without_volumes(lab, lab.nodes, HA_CLUSTER_ID=cluster_id)
+    found_nothing(lab, lab.nodes)
+    bring_volumes_back(lab, [n1, n2])
+    check(wait_settled(lab).sql("TABLE t") == "1", "the data are gone")  # and n3 is let in
+    n3.power_off()
+    refuses(lab, n3, ["HA_CLUSTER_ID", cluster_id], HA_CLUSTER_ID="1" * 16)
+
+
+@only_full
+def a_remembered_cluster_ends_when_all_its_members_are_emptied(run):
+    """As by a script of an earlier release. But not while a node is silent, or lacks its disk."""
+    lab = run.cluster(start=False)
+    n1, n2, n3 = lab.nodes
+    for n in lab.nodes:
+        n.start(HA_CLUSTER_FILE=f"{n.dir}/cluster-id")
+    before = wait_settled(lab).status()["cluster_id"]
+    boot_without_volumes(lab, [n1, n2])
+    found_nothing(lab, [n1, n2])
+    n3.power_on()
+    n3.exec("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", f"{n3.dir}/data")
+    n3.start()
+    found_nothing(lab, lab.nodes)
+    n3.power_off()
+    shutil.rmtree(f"{n3.dir}/data")
+    n3.start()
+    after = wait_settled(lab).status()["cluster_id"]
+    check(after != before and read(f"{n3.dir}/cluster-id").startswith(after), "the file is old")
+
+
+@scenario
+def where_two_clusters_meet_the_status_says_so_first(run):
+    lab = run.cluster()
+    n1, n2, n3 = lab.nodes
+    boot_without_volumes(lab, [n1, n2])
+    lab.wait_primary(n1)
+    n3.start()
+    for n in n1, n3:
+        labs.wait_for(f"{n.name} to notice", lambda n=n: n.metric("hawser_other_cluster_agents"))
+        check("other_cluster" in [d["code"] for d in n.drift()], f"{n.name}: {n.drift()}")
+    for words in (), ("--url", n1.ip), ("--url", n3.ip):
+        said = lab.hactl("status", *words)
+        check(said.returncode != 0 and said.stdout.startswith("TWO CLUSTERS: "), said.stdout)
+    bring_volumes_back(lab, [n1, n2])
+    wait_settled(lab)
+    labs.wait_for("the warning to end", lambda: lab.hactl("status").stdout.startswith("Ready"))
