@@ -71,7 +71,7 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 
 	Example: hactl leader
 
-*members* [add|remove|replace ...]
+*members* [add|remove|replace|move ...]
 	List the members of the cluster, and whether they answer.
 
 	members add ADDRESS [voter|reader|witness], members remove NODE, members replace NODE
@@ -82,8 +82,15 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 
 	members cancel: Call off what is left of a change.
 
+	members move NODE=ADDRESS...: Record the addresses that the machines have now. Name every
+	member, also one that keeps its address; *--dead* names those that do not answer. All
+	agents and servers restart. After an interruption, repeat the command.
+
 	*-v*, *--verbose*
 		also show the agents' own terms: lease, Raft, declaration, reign, level and rule numbers
+
+	*--dead* NODE[,NODE]
+		the members that are permanently lost
 
 	*--wait*
 		wait until it has taken effect: the declared primary accepts writes, all agents that
