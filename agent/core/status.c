@@ -146,10 +146,10 @@ fill_reach(const struct core *core, struct status *st)
         core->pg.run == PG_RUN_STOPPED ? is_copy_cut_off : core->pg.stream_refusal[0] != 0;
     st->heir = heir == NULL ? 0 : heir->id;
     st->was_unreachable = mono_before(core->now, core->unreachable.doubted_until);
-    st->stands_back = s->is_vacant
-                          ? core->sick.unreachable_reign == s->reign &&
-                                mono_before(core->now, core->sick.stands_back_until)
-                          : s->sync_count != 0 && !core_has_lease(core) && links_are_too_few(core);
+    st->stands_back = core_is_holder(core)
+                          ? s->sync_count != 0 && !core_has_lease(core) && links_are_too_few(core)
+                          : core->sick.unreachable_reign == s->opened_reign &&
+                                mono_before(core->now, core->sick.stands_back_until);
 }
 
 static void

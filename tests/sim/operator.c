@@ -242,7 +242,12 @@ operator_type_advice(struct sim *sim)
     picture_of_core(&picture, &governor->core, governor->core.now, governor->core.wall_ms);
     core_advise(&picture, false, &advice);
     sim_trace(sim, governor, "the status says: %s; type: %s", advice.why, advice.command);
-    for (size_t i = 0; i < advice.n_steps && !take_step(&person, governor, &advice.steps[i]); i++) {
+    for (const struct advice_step *s = advice.steps; s < advice.steps + advice.n_steps; s++) {
+        if (s->action == ACTION_SYNC_ON) {
+            meddler_set(sim, PIN_SYNC, SYNC_ON);
+        } else if (take_step(&person, governor, s)) {
+            return;
+        }
     }
 }
 

@@ -191,11 +191,15 @@ is_open_to_clients(const struct sim *sim, unsigned i)
     return !is_reported;
 }
 
-/* Under such a policy no fault of the network needs a person. */
+/* Under such a policy no fault of the network needs a person. Of five members, several faults can
+ * leave the primary some standbys, but too few: docs/limits.md. */
 static bool
 is_unattended(const struct sim *sim)
 {
-    return sim->declaration.failover == FAILOVER_AUTO && sim->declaration.sync == SYNC_QUORUM;
+    const struct core *primary = sim->live_node < 0 ? NULL : &sim->nodes[sim->live_node].core;
+
+    return sim->declaration.failover == FAILOVER_AUTO && sim->declaration.sync == SYNC_QUORUM &&
+           !(sim->n == 5 && primary != NULL && primary->sync.n_streaming == 1);
 }
 
 /* Runs until writes have worked for three leases on end, and returns how long they did not. */
@@ -288,6 +292,9 @@ partial_run(struct sim *sim)
     const bool is_one_fault = sim_below(sim, 3) != 0;
 
     pass(sim, 15 * SECOND);
+    for (unsigned i = 0; i < 60 && !faults_is_whole(sim); i++) {
+        pass(sim, SECOND);
+    }
     if (is_one_fault) {
         draw_cut(sim);
     } else {

@@ -2,9 +2,11 @@
 
 #include <string.h>
 
+#include "agent/core/membership/links.h"
 #include "agent/core/replication/candidate.h"
 #include "agent/core/replication/rejoin.h"
 #include "store/state/admission.h"
+#include "store/state/sync.h"
 #include "store/state/voters.h"
 
 #define DOUBT_MS 3600000 /* nobody calls a standby, so nothing shows that its port is open again */
@@ -105,32 +107,36 @@ unreachable_judge(struct core *core)
     return u->is_so;
 }
 
-/* The election can then tell that this primary has acknowledged nothing: governor_sync.c. */
+/* The election may then find that this primary has acknowledged nothing: governor_sync.c. It needs
+ * every other database for that, and hears those that `heir` hears. One try is enough. */
 static bool
-has_nobody_followed(const struct core *core)
+has_nobody_followed(const struct core *core, const struct status *heir)
 {
     const struct state *s = &core->state;
 
     for (const struct member *m = s->members; m < s->members + state_slots(s); m++) {
         const struct status *st = fresh_status(core, m);
+        const uint32_t timeline = st == NULL ? 0 : rejoin_timeline(s, &st->pg);
 
         if (member_is_current(m) && m->kind == MEMBER_DATABASE && m->id != core->durable.id &&
-            (st == NULL || rejoin_timeline(s, &st->pg) == 0 ||
-             rejoin_timeline(s, &st->pg) >= s->timeline)) {
+            (st == NULL ? (links_of(core, heir) & sync_bit(s, m->id)) == 0
+                        : timeline == 0 || timeline >= s->timeline)) {
             return false;
         }
     }
-    return s->is_never_alone && s->sync_count != 0;
+    return s->is_never_alone && s->sync_count != 0 &&
+           (core->sick.unreachable_reign == 0 || core->sick.unreachable_reign == s->reign);
 }
 
 /* It has every synchronous commit, or the last mile can bring it the rest of the WAL. */
 static bool
-loses_nothing(const struct core *core, const struct pg_facts *pg)
+loses_nothing(const struct core *core, const struct status *heir)
 {
     const struct state *s = &core->state;
+    const struct pg_facts *pg = &heir->pg;
 
     if (pg->timeline != s->timeline) {
-        return has_nobody_followed(core) && rejoin_shared_lsn(s, pg) >= s->fork_lsn;
+        return has_nobody_followed(core, heir);
     }
     return s->sync_count != 0 ||
            (core->config.mile_bytes != 0 && core->pg.lsn - pg->lsn <= core->config.mile_bytes);
@@ -147,7 +153,7 @@ unreachable_find_heir(const struct core *core, const char *address)
 
         if (st != NULL && st->pg.run == PG_RUN_UP && waits_for_primary(core, m, st) &&
             (address == NULL || strcmp(address, m->address) == 0) &&
-            admission_wants_voter(s, m->address) && loses_nothing(core, &st->pg) &&
+            admission_wants_voter(s, m->address) && loses_nothing(core, st) &&
             (heir == NULL || candidate_has_more(&st->pg, &heir->pg))) {
             heir = st;
         }
