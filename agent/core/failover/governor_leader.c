@@ -52,7 +52,7 @@ best_linked(const struct core *core, uint64_t least_applied, unsigned *worth)
         if (id == core->durable.id || !core->raft.servers[i].is_voter ||
             !is_voting_member(core, id) || !peer_is_fresh(core, p) || p->status.id != id ||
             p->status.is_leaving || p->status.raft_applied < least_applied ||
-            (core->links.linked & sync_bit(&core->state, id)) == 0) {
+            links_is_deaf(core, &p->status)) {
             continue;
         }
         const unsigned its = worth_of(core, links_of(core, &p->status));

@@ -75,6 +75,15 @@ links_of(const struct core *core, const struct status *status)
 }
 
 bool
+links_is_deaf(const struct core *core, const struct status *status)
+{
+    const struct member *self = core_self(core);
+
+    return self != NULL && member_votes(self) && tells_links(core, status) &&
+           (status->hears & sync_bit(&core->state, self->id)) == 0;
+}
+
+bool
 links_are_too_few(const struct core *core)
 {
     const struct mono since = core->links.too_few_since;

@@ -19,6 +19,9 @@ void links_watch(struct core *core);
 /* The voters that `status` says it has links with, its sender among them; bit i = members[i]. */
 uint64_t links_of(const struct core *core, const struct status *status);
 
+/* The sender of `status` says that it does not hear this voter. */
+bool links_is_deaf(const struct core *core, const struct status *status);
+
 /* For some time this member has had too few links to be granted a lease. */
 bool links_are_too_few(const struct core *core);
 

@@ -897,7 +897,8 @@ postgres_on_event(struct sim_node *n, const struct sim_event *e)
         sync_on_reload(n, e->type);
     } else if (e->kind == SIM_PG_PULL) {
         pull_once(n);
-        push_of_node(n, SIM_PG_PULL, PULL_US, 0);
+        /* In a staged world all standbys pull at the same moments, so none is ahead by chance. */
+        push_of_node(n, SIM_PG_PULL, PULL_US - (n->sim->is_staged ? n->sim->now % PULL_US : 0), 0);
     }
 }
 

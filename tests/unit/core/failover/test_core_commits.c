@@ -384,17 +384,6 @@ a_cluster_is_not_founded_on_the_older_of_two_copies(void **unused)
 
 /* ---- the position of an appointment ---- */
 
-/* The address then decides who is chosen. */
-static void
-crash_with_equal_standbys(void)
-{
-    lab_run(&lab, 500);
-    while (lab.nodes[1].pg.lsn != lab.nodes[2].pg.lsn) {
-        lab_run(&lab, 1);
-    }
-    lab_crash_postgres(&lab, 0);
-}
-
 static void
 a_successor_whose_wal_is_damaged_gives_way(void **unused)
 {
@@ -405,7 +394,8 @@ a_successor_whose_wal_is_damaged_gives_way(void **unused)
         begin(3, 0, MODES[i / 2], 0);
         lab.nodes[1].pg.is_damaged = true;
         lab.nodes[1].pg.is_paused = i % 2 != 0;
-        crash_with_equal_standbys();
+        lab_run(&lab, 500);
+        lab_crash_postgres(&lab, 0);
         assert_nothing_lost();
         assert_int_equal(lab_primary(&lab), 2);
         assert_true(lab.sim->commits.has_lost_wal);
@@ -439,7 +429,8 @@ a_reign_is_not_opened_on_a_short_fork(void **unused)
     for (unsigned is_synchronous = 0; is_synchronous < 2; is_synchronous++) {
         begin(3, 0, is_synchronous ? SYNC_QUORUM : SYNC_OFF, 0);
         lab.nodes[1].pg.is_damaged = lab.nodes[1].ails[AIL_REPLAY_BLOCKED] = true;
-        crash_with_equal_standbys();
+        lab_run(&lab, 500);
+        lab_crash_postgres(&lab, 0);
         assert_true(run_until_successor() >= acked());
         assert_int_equal(lab.sim->n_branches, 3);
         assert_int_equal(lab.sim->last_ack[2].lsn, 0);
