@@ -42,6 +42,19 @@
 #define DEMOTED_PATIENCE_MS 15000 /* the same where no client waits: the old primary has it */
 #define HANDOVERS_OFF_MAX 7       /* that count: the longest pause is about ten minutes */
 
+/* For the election alone. Whatever else counts members, such as a force, must know that it runs. */
+static size_t
+pass_over(struct candidate *list, size_t n)
+{
+    for (struct candidate *c = list; c < list + n; c++) {
+        if (c->is_fresh && c->status->stands_back) {
+            c->is_fresh = c->is_behind = false;
+            c->unfit = "nobody can get its WAL";
+        }
+    }
+    return n;
+}
+
 static void
 freeze(struct core *core)
 {
@@ -260,7 +273,7 @@ source_of_surplus(struct core *core,
                   const struct candidate *most)
 {
     const struct candidate *fullest =
-        copies_fullest(core, all, candidates_list_all(core, all), most);
+        copies_fullest(core, all, pass_over(all, candidates_list_all(core, all)), most);
     struct governor *g = &core->governor;
 
     if (fullest == most || !candidate_can_send(core, fullest)) {
@@ -424,7 +437,7 @@ void
 governor_fail_over(struct core *core, struct effect_list *fx)
 {
     struct candidate list[HA_MEMBER_SLOTS];
-    const size_t n = candidates_list(core, list);
+    const size_t n = pass_over(list, candidates_list(core, list));
     const struct state *s = &core->state;
     const struct candidate *d = candidate_declared(core, list, n);
     const struct candidate *proven = proven_successor(core, list, n);

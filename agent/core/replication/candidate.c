@@ -89,7 +89,6 @@ list_members(const struct core *core, struct candidate out[HA_MEMBER_SLOTS], boo
             c->status = p == NULL ? NULL : &p->status;
             c->is_fresh = p != NULL && peer_is_fresh(core, p) && p->status.id == m->id;
         }
-        c->is_fresh = c->is_fresh && !c->status->stands_back;
         c->unfit = unfit(core, c);
         c->lack = (uint8_t)(c->is_fresh ? tags_lack(core, &c->status->pg) : LACK_NONE);
         c->is_behind =
