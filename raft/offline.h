@@ -26,11 +26,11 @@ struct raft_offline {
 int raft_offline_read(struct fs *fs, const char *dir, struct raft_offline *out, struct err *err)
     HA_MUST_CHECK;
 
-/* Replaces the log with a snapshot of `log`'s state and document, at its `last_index` and `term`.
- * The member `id` is the only server there. */
+/* Replaces the log with a snapshot of the state and the document of `from`, at its `last_index` and
+ * `term`. The member `id` is the only server there. */
 int raft_offline_lead(struct fs *fs,
                       const char *dir,
-                      const struct raft_offline *log,
+                      const struct raft_offline *from,
                       uint64_t id,
                       struct err *err) HA_MUST_CHECK;
 

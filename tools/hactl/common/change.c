@@ -483,14 +483,16 @@ static bool
 tell_declaration(struct change *ch, const char *wanted, int64_t generation, char *out, size_t size)
 {
     struct answers answers;
-    const json_t *best = newest_declaration(&answers, look(ch, &answers, false, false));
+    const json_t *best = look(ch, &answers, false, false);
     bool is_news;
 
+    best = newest_declaration(&answers, best);
     /* The majority that has answered first may not be the one that has taken the declaration. */
     if (best != NULL && !is_declared(best, wanted)) {
         answers_free(&answers);
         client_sleep_ms(APPLIED_MS);
-        best = newest_declaration(&answers, look(ch, &answers, false, true));
+        best = look(ch, &answers, false, true);
+        best = newest_declaration(&answers, best);
     }
     (void)snprintf(out, size, "declared: %s", wanted);
     if (best == NULL) {
