@@ -183,7 +183,8 @@ loss_judge(const struct core *core,
         out->has_unlogged_rows = writer->pg.has_unlogged_rows;
     }
     /* A standby also knows the slots for failover whose copy it cannot use yet. */
-    if (to != NULL && to->status != writer && to->status->pg.logical_slots[0] != 0) {
+    if (to != NULL && to->status != NULL && to->status != writer &&
+        to->status->pg.logical_slots[0] != 0) {
         memcpy(out->slots, to->status->pg.logical_slots, sizeof out->slots);
     }
     describe(core, out);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/membership/links.h"
 #include "agent/core/replication/candidate.h"
 #include "agent/core/replication/max_lag.h"
 #include "agent/core/replication/rejoin.h"
@@ -10,10 +11,12 @@
 #include "agent/core/view/proposer.h"
 #include "base/reason.h"
 #include "base/require.h"
+#include "store/state/sync.h"
 
 #define LOSS_TEXT_MAX 200
 
-/* It is not enough that this member does not hear the holder. */
+/* It is not enough that this member does not hear the holder. Nor does it help to hear one that
+ * reaches no majority. */
 static bool
 is_primary_lost(const struct core *core)
 {
@@ -21,7 +24,9 @@ is_primary_lost(const struct core *core)
     const size_t n = candidates_list(core, list);
     const struct candidate *holder = candidate_find(list, n, core->state.holder);
 
-    if (holder != NULL && holder->is_fresh && !core->state.is_vacant) {
+    if (holder != NULL && holder->is_fresh && !core->state.is_vacant &&
+        (holder->status->lease_left_ms > 0 ||
+         sync_size(links_of(core, holder->status)) >= core_majority(core))) {
         return holder->status->pg.run != PG_RUN_UP && rule_waits_for_operator(holder->status->rule);
     }
     return core->state.is_vacant || candidates_say_lapsed(core, list, n);

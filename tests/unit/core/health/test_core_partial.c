@@ -12,6 +12,7 @@
 
 #include "agent/core/advice/advice.h"
 #include "agent/core/advice/standstill.h"
+#include "agent/core/failover/loss.h"
 #include "agent/core/io/rules.h"
 #include "tests/lib/corelab.h"
 
@@ -240,6 +241,42 @@ a_wait_without_progress_says_so(void **state)
     assert_int_equal(lab.violations, 0);
 }
 
+/* The old primary hears its successor, which reaches nobody else. */
+static void
+a_holder_that_is_only_heard_does_not_bar_an_accept(void **state)
+{
+    struct event accept = {.type = EVENT_REQUEST,
+                           .request = {.token = 1, .type = REQUEST_ACCEPT, .is_forced = true}};
+
+    (void)state;
+    begin(1, FAILOVER_AUTO, SYNC_ON);
+    close_port(lab.sim->is_postgres_shut, 1);
+    lab_crash_postgres(&lab, 0);
+    lab_run(&lab, 2000);
+    assert_int_equal(lab_primary(&lab), 1);
+    close_port(lab.sim->is_agent_shut, 1);
+    lab_run(&lab, 30000);
+    assert_int_equal(writer(), -1);
+    agent_give(&lab.nodes[0], &accept);
+    lab_run(&lab, 10000);
+    assert_int_equal(writer(), 0);
+}
+
+/* A leader that was elected in the middle of a switchover may never have heard the successor. */
+static void
+the_loss_of_a_member_that_was_never_heard_is_judged(void **state)
+{
+    struct loss loss;
+
+    (void)state;
+    begin(0, FAILOVER_DECLARED, SYNC_OFF);
+    const struct core *core = &lab.nodes[2].core;
+    const struct candidate to = {.member = &core->state.members[1]};
+
+    loss_judge(core, &to, true, &loss);
+    assert_int_equal(loss.commits, LOSS_NONE);
+}
+
 /* Only the standby that may not take over is here. */
 static void
 no_accept_is_offered_that_tags_would_refuse(void **state)
@@ -274,6 +311,8 @@ main(void)
         cmocka_unit_test(under_declared_the_offered_switchover_works),
         cmocka_unit_test(a_successor_that_has_acknowledged_nothing_is_not_waited_for),
         cmocka_unit_test(a_successor_with_a_closed_port_stands_back),
+        cmocka_unit_test(a_holder_that_is_only_heard_does_not_bar_an_accept),
+        cmocka_unit_test(the_loss_of_a_member_that_was_never_heard_is_judged),
         cmocka_unit_test(no_accept_is_offered_that_tags_would_refuse),
         cmocka_unit_test(a_wait_without_progress_says_so),
     };
