@@ -20,7 +20,7 @@ CALLERS = {"nobody", "signed anyone", "forged breakglass", "basic breakglass", "
 # Not from the table: a row that opens a further path to everybody has to be repeated here.
 OPEN = {"/metrics", "/ui", "/ui/other", "/hawserother", "/patroni", "/cluster", "/history",
         "/config", "/other", *(f"/hawser/{page}" for page in (
-            "status", "history", "explain", "watch", "events", "ca"))}
+            "status", "history", "explain", "watch", "events", "ca", "move"))}
 VERBS = ("status", "doctor", "members", "explain", "guarantee", "history", "events", "log", "audit",
          "report", "settings", "settings show", "settings history", "hba", "roles", "backups",
          "gateway", "uri", "dsn", "show-config")

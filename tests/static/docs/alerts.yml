@@ -828,7 +828,7 @@ tests:
           - exp_labels: {severity: critical, scope: t, instance: b}
             exp_annotations:
               runbook_url: "troubleshooting.html#sick-stuck-or-writes-fail"
-              summary: "the server of b hangs, or its disk is full or failing"
+              summary: "the server of b hangs or is unreachable, or its disk is full or failing"
               description: "hactl status says which."
       - eval_time: 6m
         alertname: HawserGatewayWrong
