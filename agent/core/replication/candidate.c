@@ -249,9 +249,12 @@ enum criterion {
     BY_REACHABLE, /* standbys could stream from it when it was last the primary */
     BY_DECLARED,
     BY_PRIORITY,
+    BY_UPDATED, /* a rolling update will not stop this member again */
 };
 
 #define CRITERIA_MAX 12
+#define STARTED_TOGETHER_MS 3000
+#define UPDATE_MS 600000 /* from one member's start to the next member's stop */
 
 /* Each criterion decides only where those before it tie. candidate.h has the reasons. */
 /* clang-format off */
@@ -261,7 +264,7 @@ static const uint8_t ORDERS[][CRITERIA_MAX] = {
     [OCCASION_FAILOVER]   = {BY_LISTED, BY_REQUIRED, BY_ATTEMPTS, BY_SOUND, BY_FILES, BY_BACKLOG,
                              BY_WAL, BY_HEALTH, BY_REACHABLE, BY_DECLARED, BY_PRIORITY},
     [OCCASION_SWITCHOVER] = {BY_CLOSE, BY_LISTED, BY_SOUND, BY_OWN_FILES, BY_SLOTS, BY_REACHABLE,
-                             BY_DECLARED, BY_FILES, BY_PRIORITY, BY_WAL},
+                             BY_DECLARED, BY_FILES, BY_PRIORITY, BY_UPDATED, BY_WAL},
     [OCCASION_READER]     = {BY_WAL, BY_SOUND},
     [OCCASION_ANY_DATA]   = {BY_DATA, BY_LISTED, BY_WAL, BY_SOUND, BY_DECLARED, BY_PRIORITY},
 };
@@ -271,7 +274,18 @@ struct ranking {
     const struct core *core;
     const struct candidate *holder; /* or NULL */
     enum occasion occasion;
+    bool is_updating; /* the holder stops, and a standby is updated already */
 };
+
+/* No agent is told of an update, and a rotation changes no version. So a member counts as updated
+ * if it was started a short while before the holder stops, and well after the holder was. */
+static bool
+is_updated(const struct candidate *holder, const struct candidate *c)
+{
+    return holder != NULL && holder->is_fresh && holder->status->is_stopping && c->is_fresh &&
+           c->status->uptime_ms < UPDATE_MS &&
+           c->status->uptime_ms + STARTED_TOGETHER_MS < holder->status->uptime_ms;
+}
 
 /* The higher, the better. */
 static int64_t
@@ -308,8 +322,11 @@ score(const struct ranking *r, enum criterion by, const struct candidate *c)
         return c->status->health <= HEALTH_WELL;
     case BY_REACHABLE:
         return !c->status->was_unreachable;
-    case BY_DECLARED:
-        return is_declared;
+    case BY_DECLARED: /* under `auto` the role need not end there, so it is spared a second move */
+        return is_declared && (!r->is_updating || s->declaration.failover == FAILOVER_DECLARED ||
+                               is_updated(r->holder, c));
+    case BY_UPDATED: /* the youngest, as the others may be of the update before */
+        return is_updated(r->holder, c) ? UPDATE_MS - (int64_t)c->status->uptime_ms : 0;
     case BY_PRIORITY:
         return c->status->priority;
     case BY_WAL: /* goes_before() compares these two pairwise */
@@ -355,7 +372,12 @@ is_eligible(const struct ranking *r, const struct candidate *c)
 static struct ranking
 ranking_for(const struct core *core, const struct candidate *list, size_t n, enum occasion occasion)
 {
-    return (struct ranking){core, candidate_find(list, n, core->state.holder), occasion};
+    struct ranking r = {core, candidate_find(list, n, core->state.holder), occasion, false};
+
+    for (size_t i = 0; i < n && occasion == OCCASION_SWITCHOVER; i++) {
+        r.is_updating |= is_eligible(&r, &list[i]) && is_updated(r.holder, &list[i]);
+    }
+    return r;
 }
 
 const struct candidate *
