@@ -23,6 +23,7 @@
 #define SUCCESSOR_MS 2000       /* behind the lease: an election, a promotion */
 #define STRAY_PATIENCE_MS 10000 /* a standby that does not follow the holder, or only from afar */
 #define GOOD_PATIENCE_MS 200    /* two looks at its WAL receiver */
+#define HANDED_OVER_MS 4000     /* later, the former primary's machine may be off */
 #define STEADY_MS 15000
 #define READ_BACK_MS 100
 #define RETRY_MS 1000
@@ -381,6 +382,11 @@ rules_gateway(struct core *core, struct effect_list *fx)
     struct gateways_view *all = &core->gateways;
     const uint64_t before = all->version;
 
+    if (core->state.is_vacant && core->state.handover != 0) { /* another may lead in a moment */
+        all->handed_over_at = core->vacant_seen_at;
+    }
+    all->is_handed_over =
+        all->handed_over_at.ms != 0 && !has_lasted(core, all->handed_over_at, HANDED_OVER_MS);
     if (!core->raft.is_ready) {
         fall_silent(core, fx);
         return;

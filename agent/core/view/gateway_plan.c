@@ -256,7 +256,9 @@ gateway_narrow_wish(struct gateway_wish *wish, const struct gateway_facts *view)
     }
 }
 
-/* The others are detached first, the former primary last, so that no search meets a lost server. */
+/* The others are detached first, the former primary last, so that no search meets a lost server.
+ * That makes Pgpool replace all its children twice. After a planned stop the successor is attached
+ * first instead: the former primary is then detached as a standby, and no child is ended. */
 static void
 plan_one_server(const struct gateway_wish *wish,
                 const struct gateway_facts *view,
@@ -283,7 +285,12 @@ plan_one_server(const struct gateway_wish *wish,
     } else if (is_missing) {
         gateway_explain(plan, RULE_GATEWAY_READS_ONLY, node->host);
     }
+    const bool is_attached_first = is_missing && wish->has_primary && wish->is_handed_over;
+
     forget_what_helped(view, tries, now);
+    if (is_attached_first) {
+        add(plan, GATEWAY_ATTACH, (uint32_t)chosen);
+    }
     for (unsigned primaries = 0; primaries < 2; primaries++) {
         for (uint32_t i = 0; i < view->n_nodes; i++) {
             const struct gateway_node *other = &view->nodes[i];
@@ -295,7 +302,7 @@ plan_one_server(const struct gateway_wish *wish,
             }
         }
     }
-    if (is_missing) {
+    if (is_missing && !is_attached_first) {
         add(plan, GATEWAY_ATTACH, (uint32_t)chosen);
     }
     /* During Pgpool's search the node is attached, and not yet its primary. A promotion sent then

@@ -36,10 +36,11 @@ struct gateway_wish {
         uint8_t want;    /* enum gateway_want */
         bool is_suspect; /* clients can do nothing there, if only since a moment */
     } nodes[GATEWAY_NODES_MAX];
-    bool has_member;    /* one of the nodes has the address of a member */
-    bool has_primary;   /* somebody may write, be it a node of this gateway or not */
-    bool is_expecting;  /* a primary, in a moment: sessions are left alone until then */
-    bool is_one_by_one; /* a promotion is sent alone; the standbys follow at the next look */
+    bool has_member;     /* one of the nodes has the address of a member */
+    bool has_primary;    /* somebody may write, be it a node of this gateway or not */
+    bool is_expecting;   /* a primary, in a moment: sessions are left alone until then */
+    bool is_handed_over; /* the former primary has just stopped by plan, so its machine answers */
+    bool is_one_by_one;  /* a promotion is sent alone; the standbys follow at the next look */
 };
 
 struct gateway_try {

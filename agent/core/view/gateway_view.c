@@ -26,7 +26,8 @@ gateways_want(const struct gateways_view *all, const char *address)
 struct gateway_wish
 gateways_wish(const struct gateways_view *all, const struct gateway_facts *view)
 {
-    struct gateway_wish wish = {.is_expecting = all->is_expecting};
+    struct gateway_wish wish = {.is_expecting = all->is_expecting,
+                                .is_handed_over = all->is_handed_over};
 
     for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
         wish.has_primary |= all->targets[i].want == GATEWAY_WANT_PRIMARY;

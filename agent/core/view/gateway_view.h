@@ -37,10 +37,12 @@ struct gateway_view {
 
 struct gateways_view {
     bool was_leading;
-    uint64_t version;       /* of the wish: grows when any target's does */
-    uint64_t reign;         /* that the tries were counted under */
-    struct mono lost_since; /* 0 = somebody may write */
-    bool is_expecting;      /* a primary, in a moment: sessions are left alone until then */
+    uint64_t version;           /* of the wish: grows when any target's does */
+    uint64_t reign;             /* that the tries were counted under */
+    struct mono lost_since;     /* 0 = somebody may write */
+    bool is_expecting;          /* a primary, in a moment: sessions are left alone until then */
+    struct mono handed_over_at; /* a holder last gave its reign to a successor; 0 = none did */
+    bool is_handed_over;        /* that was a moment ago */
     uint32_t n;
     struct gateway_view at[GATEWAYS_MAX];
     struct gateway_target targets[HA_MEMBER_SLOTS];

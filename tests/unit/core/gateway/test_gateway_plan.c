@@ -206,6 +206,20 @@ a_gateway_that_does_not_balance_gets_one_server(void **state)
 }
 
 static void
+after_a_planned_stop_the_successor_is_attached_first(void **state)
+{
+    struct gateway_wish wish = wanted("kPS");
+    struct gateway_facts view = seen("P--");
+    struct gateway_tries tries = {0};
+    struct gateway_plan plan;
+
+    (void)state;
+    wish.is_handed_over = view.is_one_server = true;
+    gateway_make_plan(&wish, &view, &tries, mono_ms(1000), &plan);
+    assert_plan(&plan, "A1 D0 ", RULE_GATEWAY_PRIMARY);
+}
+
+static void
 no_promotion_is_sent_while_pgpool_searches(void **state)
 {
     const struct gateway_wish wish = wanted("aPS");
@@ -229,6 +243,7 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(differences_are_told_in_the_measured_order),
         cmocka_unit_test(a_gateway_that_does_not_balance_gets_one_server),
+        cmocka_unit_test(after_a_planned_stop_the_successor_is_attached_first),
         cmocka_unit_test(no_promotion_is_sent_while_pgpool_searches),
         cmocka_unit_test(a_gateway_of_another_cluster_is_left_alone),
         cmocka_unit_test(who_tells_a_promotion_alone_attaches_at_the_next_look),
