@@ -116,6 +116,7 @@ struct agent;
 struct agent_stream {
     struct http_ticket ticket;
     char gateway[POOLER_NAME_MAX]; /* "" = it only listens */
+    bool takes_notice;
 };
 
 /* stream.c */

@@ -65,6 +65,7 @@ TESTS = {
                                    "gateway with_balancing_a_failed_commit_is_never_a_success",
                                    "gateway pgpools_reports_count_what_passes_by",
                                    "gateway newer_clients_log_in_at_pgpool"],
+    "planned work at Pgpool-II": ["gateway a_switchover_ends_sessions_between_their_transactions"],
     "the read port": ["gateway the_read_port_spreads_whole_sessions_behind_the_same_door"],
     "cancel requests behind one address": ["gateway a_cancel_request_works_at_either_gateway"],
     "PgBouncer": ["gateway pgbouncer_lets_in_the_roles_that_postgresql_would",

@@ -94,6 +94,7 @@ unit_tests = {
   'hapool/conversation': [declare_dependency(sources: [pgpool_pure_sources, '../lib/chance.c'])],
   'hapool/hapool': [hapool_dep, jansson],
   'hapool/hapool_aim': [hapool_dep],
+  'hapool/hapool_calm': [hapool_dep],
   'hapool/hapool_follow': [hapool_dep],
   'hapool/hapool_input': [hapool_dep],
   'hapool/hapool_voices': [hapool_dep],

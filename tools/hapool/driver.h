@@ -23,6 +23,7 @@ struct hapool_wake {
 struct hapool_driver {
     const char *name;  /* as HA_GATEWAY has it */
     const char *title; /* as messages have it */
+    bool is_patient;   /* in a hold, its transactions have all of HA_PAUSE_MS */
     unsigned secrets;  /* the SECRET_BIT()s that it needs */
 
     /* Reads its own variables; the common ones are in `config` already. */
@@ -51,6 +52,11 @@ struct hapool_driver {
     /* Brings the pooler in line with `fact`. */
     struct hapool_wake (*follow)(const struct hapool_config *config,
                                  const struct hapool_fact *fact);
+
+    /* When the oldest transaction that runs on the primary began, or was first seen; 0 = none. */
+    int64_t (*oldest)(const struct hapool_config *config,
+                      const struct hapool_fact *fact,
+                      int64_t now);
 
     /* Begins to end the pooler; follow is called until it has ended. */
     void (*stop)(const struct hapool_config *config, pid_t pooler);

@@ -95,6 +95,8 @@ struct hapool_fact {
     char primary[HAPOOL_ADDRESS_MAX];    /* "" = nobody may write */
     bool is_opened;                      /* the primary lets clients in */
     bool has_standby_leader;             /* instead: the cluster follows another one */
+    uint64_t notice_id;                  /* a hold is about to come; 0 = none is */
+    int64_t notice_until;                /* clock_ms() */
     uint64_t hold_id;                    /* 0 = no hold is asked for */
     int64_t hold_until;                  /* clock_ms() */
     bool is_standby[HAPOOL_NODES_MAX];   /* streams, close enough; or the standby leader */

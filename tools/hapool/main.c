@@ -21,6 +21,7 @@
 #include "base/system/clock.h"
 #include "base/system/notify.h"
 #include "fence/refusal_log.h"
+#include "tools/hapool/calm.h"
 #include "tools/hapool/env.h"
 #include "tools/hapool/pgbouncer/pgbouncer.h"
 #include "tools/hapool/pgpool/pgpool.h"
@@ -42,6 +43,7 @@ struct hapool {
     struct hapool_agents *agents;
     struct hapool_fact fact;
     bool has_news; /* `fact` may be out of date */
+    struct calm calm;
     struct tls_files tls;
     int64_t files_at;
     struct err files_err; /* what was said of them last */
@@ -285,12 +287,32 @@ reap(struct hapool *h)
     return -1;
 }
 
+/* Answers the agents' notice, hold and drains. True while an answer may change by the time alone. */
+static bool
+answer_agents(struct hapool *h)
+{
+    const int64_t now = clock_ms();
+    const bool is_awaiting_calm = calm_follow(&h->calm, &h->fact, now) && h->config.can_hold;
+
+    if (is_awaiting_calm) {
+        calm_look(&h->calm, &h->fact, h->driver->oldest(&h->config, &h->fact, now), now);
+        hapool_agents_say_calm(h->agents, h->calm.is_reached);
+    }
+    hapool_agents_say_quiet(h->agents,
+                            h->wake.hold_id,
+                            h->wake.is_quiet,
+                            calm_is_overdue(&h->calm, h->driver->is_patient, now));
+    hapool_agents_say_drained(h->agents, &h->fact, h->wake.drained);
+    return is_awaiting_calm || (h->wake.hold_id != 0 && !h->wake.is_quiet);
+}
+
 static int
 stay(struct hapool *h)
 {
-    for (;;) {
+    for (bool is_awaited = false;;) {
         const int64_t left = h->wake.at - clock_ms();
-        const int number = wait_signal(h, left > 0 ? (int)left : 0);
+        const int64_t ms = is_awaited && left > CALM_LOOK_MS ? CALM_LOOK_MS : left;
+        const int number = wait_signal(h, ms > 0 ? (int)ms : 0);
         const int status = reap(h);
 
         if (h->child == 0) {
@@ -309,9 +331,8 @@ stay(struct hapool *h)
         }
         if (clock_ms() >= h->wake.at) {
             h->wake = h->driver->follow(&h->config, &h->fact);
-            hapool_agents_say_quiet(h->agents, h->wake.hold_id, h->wake.is_quiet);
-            hapool_agents_say_drained(h->agents, &h->fact, h->wake.drained);
         }
+        is_awaited = answer_agents(h);
         keep_files(h, number == SIGHUP);
     }
 }

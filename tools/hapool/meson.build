@@ -2,6 +2,7 @@
 hapool_deps = [system_dep, client_dep, gateway_plan_dep, pcp_wire_dep, net_auth_dep, trust_dep,
   variable_dep, jansson, libpq, openssl, dependency('threads')]
 hapool_lib = static_library('hapool_parts',
+  'calm.c',
   'child.c',
   'config.c',
   'env.c',
@@ -23,12 +24,15 @@ hapool_lib = static_library('hapool_parts',
   'pgbouncer/drop.c',
   'pgbouncer/health.c',
   'pgbouncer/ini.c',
+  'pgbouncer/oldest.c',
   'pgbouncer/peers.c',
   'pgbouncer/pool.c',
+  'pgpool/admission.c',
   'pgpool/config.c',
   'pgpool/driver.c',
   'pgpool/follow.c',
   'pgpool/hba.c',
+  'pgpool/hold.c',
   'pgpool/pcp.c',
   'pgpool/read_port.c',
   'pgpool/relay.c',
@@ -43,6 +47,7 @@ hapool_dep = declare_dependency(link_with: hapool_lib, include_directories: root
 # Preloaded into Pgpool-II, which is built without sanitizers.
 pgpool_pure_sources = files('pgpool/conversation.c', 'pgpool/intent.c')
 pgpool_copy_sources = pgpool_pure_sources + files(
+  'pgpool/admission_preload.c',
   'pgpool/copy_preload.c',
   'pgpool/counters_preload.c',
   'pgpool/side_preload.c',

@@ -28,7 +28,7 @@ api_hold_put(json_t *status, const struct api_view *view)
         hold = json_object();
         put_u64(hold, "id", h->id);
         put_u64(hold, "reign", h->reign);
-        put_int(hold, "ms", mono_sub(h->until, view->now));
+        put_int(hold, "ms", mono_sub(h->until, view->now) - (h->is_notice ? HOLD_WORK_MS : 0));
     }
     for (uint32_t i = 0; i < h->n_poolers; i++) {
         json_t *o = json_object();
@@ -37,8 +37,8 @@ api_hold_put(json_t *status, const struct api_view *view)
         put_text(o, "state", state_text(h, &h->poolers[i]));
         (void)json_array_append_new(poolers, o);
     }
-    if (h->is_drain && json_is_object(hold)) {
-        (void)json_object_set_new(status, "drain", hold);
+    if ((h->is_drain || h->is_notice) && json_is_object(hold)) {
+        (void)json_object_set_new(status, h->is_drain ? "drain" : "notice", hold);
         hold = json_null();
     }
     (void)json_object_set_new(status, "hold", hold);
@@ -119,6 +119,14 @@ api_hold_parse_name(const struct http_request *request,
     return true;
 }
 
+bool
+api_hold_takes_notice(const struct http_request *request)
+{
+    char value[2];
+
+    return http_query_get(request->query, "notice", value, sizeof value) && value[0] == '1';
+}
+
 /* Other keys are passed over: the gateway may be of a later version. */
 bool
 api_hold_parse_word(const struct http_request *request,
@@ -134,7 +142,9 @@ api_hold_parse_word(const struct http_request *request,
     memset(out, 0, sizeof *out);
     if (is_good) {
         memcpy(out->name, name, strlen(name) + 1);
-        out->says = json_is_true(is_quiet) ? POOLER_QUIET : POOLER_BUSY;
+        out->says = json_is_true(is_quiet)                              ? POOLER_QUIET
+                    : json_is_true(json_object_get(body, "is_overdue")) ? POOLER_OVERDUE
+                                                                        : POOLER_BUSY;
         out->hold_id = (uint64_t)id;
     } else {
         api_answer_error(refusal,

@@ -20,6 +20,9 @@ bool api_hold_parse_name(const struct http_request *request,
                          char out[POOLER_NAME_MAX],
                          struct api_answer *refusal) HA_MUST_CHECK;
 
+/* That query says that the gateway answers a notice. */
+bool api_hold_takes_notice(const struct http_request *request);
+
 /* The body of POST /hawser/quiet. False: see `refusal`. */
 bool api_hold_parse_word(const struct http_request *request,
                          struct pooler_word *out,

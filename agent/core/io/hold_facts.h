@@ -15,14 +15,16 @@
 enum pooler_says {
     POOLER_HERE = 0, /* its stream is open; of a hold it has said nothing */
     POOLER_BUSY,     /* it holds new transactions back; older ones still run */
+    POOLER_OVERDUE,  /* the same, and its other clients should not wait for those any longer */
     POOLER_QUIET,    /* none runs */
     POOLER_GONE,     /* its stream has ended */
 };
 
 struct pooler_word {
     char name[POOLER_NAME_MAX];
-    uint8_t says;     /* enum pooler_says */
-    uint64_t hold_id; /* of BUSY and QUIET */
+    uint8_t says;      /* enum pooler_says */
+    uint64_t hold_id;  /* of BUSY, OVERDUE and QUIET */
+    bool takes_notice; /* of HERE: it answers a notice, which gateways before 0.4.0 do not */
 };
 
 #endif

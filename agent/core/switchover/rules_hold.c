@@ -23,7 +23,7 @@ hold_on_word(struct core *core, struct effect_list *fx, const struct pooler_word
 
     if (p == NULL && word->says == POOLER_HERE && h->n_poolers < POOLERS_MAX) {
         p = &h->poolers[h->n_poolers++];
-        *p = (struct pooler){.says = POOLER_HERE};
+        *p = (struct pooler){.says = POOLER_HERE, .takes_notice = word->takes_notice};
         memcpy(p->name, word->name, sizeof p->name);
         effect_log(fx, LOG_LEVEL_DEBUG, 0, "pooler", "the gateway %s is here", p->name);
     }
@@ -72,30 +72,61 @@ static uint64_t
 next_id(const struct core *core)
 {
     return (core->state.reign & 0xfffff) << 32 | (core->durable.boots & 0xffff) << 16 |
-           (core->hold.n_begun % 0xffff + 1);
+           (core->hold.n_asked % 0xffff + 1);
+}
+
+static void
+forget_answers(struct hold *h)
+{
+    for (uint32_t i = 0; i < h->n_poolers; i++) {
+        h->poolers[i].says = POOLER_HERE;
+    }
+}
+
+static void
+ask(struct core *core, struct effect_list *fx, bool is_notice)
+{
+    struct hold *h = &core->hold;
+
+    forget_answers(h);
+    h->id = next_id(core);
+    h->since = core->now;
+    h->until = mono_add(core->now, (int64_t)core->config.pause_ms + HOLD_WORK_MS);
+    h->is_notice = is_notice;
+    h->n_asked++;
+    h->n_begun += !is_notice;
+    if (h->is_drain) {
+        core_explain(core, fx, RULE_READERS_MOVE);
+    } else if (is_notice) {
+        core_explain(core, fx, RULE_AWAITS_CALM);
+    } else {
+        core_explain(core, fx, RULE_GATEWAYS_HOLD);
+    }
 }
 
 void
 hold_begin(struct core *core, struct effect_list *fx)
 {
     struct hold *h = &core->hold;
+    bool is_notice_taken = false;
 
     if (h->id != 0 || h->n_poolers == 0 || core->config.pause_ms == 0 ||
         !(serves(core) || serves_readers(core))) {
         return;
     }
-    h->id = next_id(core);
+    for (uint32_t i = 0; i < h->n_poolers; i++) {
+        is_notice_taken |= h->poolers[i].takes_notice;
+    }
     h->reign = core->state.reign;
-    h->since = core->now;
-    h->until = mono_add(core->now, (int64_t)core->config.pause_ms + HOLD_WORK_MS);
     h->is_judged = false;
     h->is_drain = core->pg.is_in_recovery;
-    h->n_begun++;
-    if (h->is_drain) {
-        core_explain(core, fx, RULE_READERS_MOVE);
-    } else {
-        core_explain(core, fx, RULE_GATEWAYS_HOLD);
-    }
+    ask(core, fx, is_notice_taken && !h->is_drain);
+}
+
+static bool
+is_asked(const struct hold *h, const struct pooler *p)
+{
+    return !h->is_notice || p->takes_notice;
 }
 
 static bool
@@ -106,7 +137,7 @@ is_anybody_awaited(const struct core *core)
     for (uint32_t i = 0; i < core->hold.n_poolers && for_ms < core->config.pause_ms; i++) {
         const struct pooler *p = &core->hold.poolers[i];
 
-        if (p->says != POOLER_QUIET && !p->is_silent) {
+        if (is_asked(&core->hold, p) && p->says <= POOLER_BUSY && !p->is_silent) {
             return true;
         }
     }
@@ -128,9 +159,15 @@ hold_judge(struct core *core, struct effect_list *fx, bool may_call_off)
         return HOLD_WAIT;
     }
     for (struct pooler *p = h->poolers; p < h->poolers + h->n_poolers; p++) {
-        p->is_silent = p->says == POOLER_HERE;
+        p->is_silent = is_asked(h, p) ? p->says == POOLER_HERE : p->is_silent;
         silent = p->is_silent ? p : silent;
-        busy = p->says == POOLER_BUSY ? p : busy;
+        busy = p->says == POOLER_BUSY || p->says == POOLER_OVERDUE ? p : busy;
+    }
+    if (h->is_notice && !(busy != NULL && may_call_off)) {
+        ask(core, fx, false);
+        if (is_anybody_awaited(core)) {
+            return HOLD_WAIT;
+        }
     }
     if (silent != NULL) {
         effect_log_rule(fx, "hold_unanswered", RULE_GATEWAY_IS_SILENT, silent->name);
@@ -155,7 +192,7 @@ is_over(const struct core *core)
                            core->restart.machine.state >= RESTART_QUIET ||
                            core->stop.machine.state >= STOP_QUIET;
 
-    if (core->hold.is_drain) {
+    if (core->hold.is_drain || core->hold.is_notice) {
         return !is_needed;
     }
     if (core->state.reign != core->hold.reign) {
@@ -173,10 +210,8 @@ rules_hold(struct core *core, struct effect_list *fx)
         return;
     }
     h->id = 0;
-    for (uint32_t i = 0; i < h->n_poolers; i++) {
-        h->poolers[i].says = POOLER_HERE;
-    }
-    if (h->is_drain) {
+    forget_answers(h);
+    if (h->is_drain || h->is_notice) {
         return;
     }
     h->last_ms = (uint64_t)mono_sub(core->now, h->since);

@@ -3,6 +3,7 @@
  *
  * A switchover, a restart and the agent's stop each begin a hold and wait for its verdict. None of
  * them ends it: rules_hold() does, from what is the case, so no way out of theirs can forget it.
+ * A notice comes first, during which long transactions can end while nobody waits for them.
  * Before a standby is stopped so, the same exchange is a drain: its readers go elsewhere.
  * Safety does not depend on any of this. Decision 21
  */
@@ -12,7 +13,7 @@
 #include "agent/core/view/view.h"
 
 /* For the row of a state that waits for a verdict, which comes before. */
-#define HOLD_VERDICT_MS (PAUSE_MS_MAX + 1000)
+#define HOLD_VERDICT_MS (2 * PAUSE_MS_MAX + 1000)
 
 enum hold_verdict {
     HOLD_WAIT = 0,

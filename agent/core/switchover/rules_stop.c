@@ -129,7 +129,7 @@ hand_over_first(struct core *core, struct effect_list *fx)
     if (core->handover.machine.state != HANDOVER_NONE) {
         if (core->stop.machine.state == STOP_ASK) {
             move(core, fx, STOP_HAND_OVER);
-            machine_excuse(&core->stop.machine, core->config.pause_ms);
+            machine_excuse(&core->stop.machine, 2 * (int64_t)core->config.pause_ms);
         }
         return true;
     }

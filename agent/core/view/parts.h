@@ -44,7 +44,8 @@ struct handover {
 
 struct pooler {
     char name[POOLER_NAME_MAX];
-    uint8_t says;   /* enum pooler_says, of the hold of now */
+    uint8_t says; /* enum pooler_says, of the hold of now */
+    bool takes_notice;
     bool is_silent; /* it left a hold unanswered, and has said nothing since */
 };
 
@@ -55,10 +56,12 @@ struct hold {
     struct mono since;
     struct mono until;
     bool is_drain;              /* of a standby: readers are moved away, and nobody waits */
+    bool is_notice;             /* nobody waits yet: the gateways look for a calm moment */
     bool is_judged;             /* nobody is waited for any more */
     char busy[POOLER_NAME_MAX]; /* for whose transactions the last call-off was */
     uint32_t n_poolers;
     struct pooler poolers[POOLERS_MAX];
+    uint64_t n_asked; /* notices too */
     uint64_t n_begun;
     uint64_t n_forced; /* PostgreSQL was stopped though a gateway was not quiet */
     uint64_t n_called_off;

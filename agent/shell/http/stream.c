@@ -74,6 +74,7 @@ tell_core(struct agent *agent, const struct agent_stream *stream, enum pooler_sa
     struct event e = {.type = EVENT_POOLER, .pooler.says = (uint8_t)says};
 
     memcpy(e.pooler.name, stream->gateway, sizeof e.pooler.name);
+    e.pooler.takes_notice = stream->takes_notice;
     if (e.pooler.name[0] != 0 && !agent->is_ending) {
         agent_event(agent, &e);
     }
@@ -122,7 +123,7 @@ open_stream(struct agent *agent,
             struct api_answer *refusal)
 {
     struct agent_streams *all = &agent->streams;
-    struct agent_stream stream = {0};
+    struct agent_stream stream = {.takes_notice = api_hold_takes_notice(request)};
     size_t old = all->n;
 
     if (!api_hold_parse_name(request, stream.gateway, refusal)) {

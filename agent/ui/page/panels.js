@@ -69,7 +69,7 @@ function gateways(status) {
     const unchecked = ["checked by ", governor ? pageOf(status, governor) : "another agent"];
     return pgpools.length + poolers.length > 0 && panel("gateways", "Gateways", h("dl.rows",
         pgpools.map((g) => row(`Pgpool-II ${g.address}`, g.why ?? unchecked)),
-        poolers.map((p) => row(`PgBouncer ${p.name}`, p.state))));
+        poolers.map((p) => row(`${p.name} in planned work`, p.state))));
 }
 
 function outlook(status) {

@@ -213,6 +213,7 @@ def in_a_hold(run, lab, fault):
     transaction = Transaction(lab, victim)
     declare(others(lab, old)[0])
     wait_poolers(old, "quiet", "quiet", "busy")
+    go_on(loads)
     fault(victim, old)
     lab.wait_successor(old)
     end_loads(run, loads)
@@ -308,9 +309,12 @@ def held_by_one_node(run):
     lab = own(run, LONGEST, nodes=1, bouncers=1)
     start(lab)
     node, gateway = lab.nodes[0], lab.bouncers[0]
-    Transaction(lab, gateway)
+    first = Transaction(lab, gateway)
     loads = begin_loads([gateway])
     node.kill_agent(signal.SIGTERM)
+    wait_poolers(node, "busy")
+    Transaction(lab, gateway)  # it began after the notice, so the hold waits for it
+    check(first.commits(), "the transaction was ended")
     labs.wait_for("the clients to wait", lambda: gateway.is_holding()
                   and gateway.count("cl_waiting") >= 6 and gateway.count("sv_active") == 1)
     return node, gateway, loads

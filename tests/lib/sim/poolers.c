@@ -7,6 +7,7 @@
 #include "tests/lib/sim/sim.h"
 
 #define LOOK_US (10 * SIM_MS)
+#define OVERDUE_US (1200 * SIM_MS)
 #define LATE_US (1500 * SIM_MS)
 
 static void
@@ -20,6 +21,7 @@ void
 poolers_start(struct sim *sim, unsigned n)
 {
     sim->n_poolers = n;
+    sim->poolers[1].takes_notice = !sim->is_staged; /* the first is of an earlier release */
     look_again(sim);
 }
 
@@ -29,6 +31,7 @@ say(struct sim_pooler *p, struct sim_node *n, uint8_t says)
     struct event e = {.type = EVENT_POOLER, .pooler = {.says = says, .hold_id = p->hold_id}};
 
     (void)snprintf(e.pooler.name, sizeof e.pooler.name, "gateway%d", (int)(p - n->sim->poolers));
+    e.pooler.takes_notice = p->takes_notice;
     p->life_of[n->self] = says == POOLER_GONE ? 0 : n->life;
     p->quiet_id = says == POOLER_QUIET ? p->hold_id : p->quiet_id;
     agent_give(n, &e);
@@ -55,8 +58,8 @@ begin(struct sim_pooler *p, struct sim_node *n)
     }
 }
 
-/* Readers are moved at once, unless a transaction runs or the gateway is frozen. Like every fault,
- * that ends. */
+/* Readers are moved at once, and a notice finds a calm moment, unless a transaction runs or the
+ * gateway is frozen. Like every fault, that ends. */
 static void
 drain(const struct sim_pooler *p, struct sim_node *n)
 {
@@ -75,19 +78,22 @@ read_agent(struct sim_pooler *p, struct sim_node *n)
 {
     const struct core *core = &n->core;
     const bool is_asker = p->until != 0 && p->asker == n->self;
+    const uint64_t hold_id = core->hold.is_notice ? 0 : core->hold.id;
 
-    if (core->hold.id != 0 && core->hold.is_drain) {
+    if (core->hold.id != 0 && (core->hold.is_drain || (core->hold.is_notice && p->takes_notice))) {
         drain(p, n);
-    } else if (core->hold.id != 0 && core->hold.id != p->hold_id && core->hold.reign >= p->reign) {
+    } else if (hold_id != 0 && hold_id != p->hold_id && core->hold.reign >= p->reign) {
         begin(p, n);
-    } else if (core->state.reign > p->reign
-                   ? core->state.is_opened
-                   : is_asker && core->hold.id == 0 && !core->state.is_vacant) {
+    } else if (core->state.reign > p->reign ? core->state.is_opened
+                                            : is_asker && hold_id == 0 && !core->state.is_vacant) {
         p->until = 0;
     } else if (is_asker && p->quiet_id != p->hold_id &&
                (p->mood == MOOD_PROMPT ||
                 (p->mood == MOOD_LATE && n->sim->now > p->since + LATE_US))) {
         say(p, n, POOLER_QUIET);
+    } else if (is_asker && p->takes_notice && p->mood == MOOD_BUSY && !core->hold.is_judged &&
+               n->sim->now > p->since + OVERDUE_US) {
+        say(p, n, POOLER_OVERDUE);
     }
 }
 
@@ -156,7 +162,8 @@ poolers_check(struct sim_node *n)
         sim_violation(n->sim, n, "gateways are to hold past their deadline");
     } else if (is_up && waits && for_ms > core->config.pause_ms) {
         sim_violation(n->sim, n, "it waits for gateways longer than HA_PAUSE_MS");
-    } else if (is_up && waits && !core->hold.is_drain && !is_anybody_busy(n)) {
+    } else if (is_up && waits && !core->hold.is_drain && !core->hold.is_notice &&
+               !is_anybody_busy(n)) {
         sim_violation(n->sim, n, "it waits for a gateway that is quiet, or gone");
     } else if (is_up && !waits && !core_is_stopping(core) && core->state.is_opened &&
                !core->pg.is_in_recovery && !core->sync.is_closed &&

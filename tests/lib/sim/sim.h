@@ -398,6 +398,7 @@ enum sim_mood {
 
 struct sim_pooler {
     uint8_t mood; /* enum sim_mood; drawn for each hold, unless the world is staged */
+    bool takes_notice;
     uint64_t life_of[SIM_NODES_MAX]; /* of the agent that has its stream */
     uint64_t hold_id;                /* the last one that it saw, */
     uint64_t quiet_id;               /* and that it was quiet for */

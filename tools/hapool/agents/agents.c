@@ -22,6 +22,7 @@
 struct word {
     uint64_t hold_id;
     bool is_quiet;
+    bool is_overdue;
     bool is_due;
     int64_t call_at;
     struct call *call;
@@ -155,7 +156,7 @@ keep_line(struct line *line, int64_t now)
     struct hapool_agents *a = line->agents;
     const bool can_hold = a->config->can_hold && !a->is_once;
     struct call_request request = {.target = "/hawser/status", .data = line};
-    char stream[sizeof a->name + 32];
+    char stream[sizeof a->name + 48];
 
     if (line->call != NULL && call_result(line->call) != NULL) {
         take_result(line, call_result(line->call), now);
@@ -169,7 +170,7 @@ keep_line(struct line *line, int64_t now)
         (void)snprintf(stream,
                        sizeof stream,
                        "/hawser/stream%s%s",
-                       can_hold ? "?gateway=" : "",
+                       can_hold ? "?notice=1&gateway=" : "",
                        can_hold ? a->name : "");
         request.target = stream;
         request.on_line = hear;
@@ -183,8 +184,9 @@ is_awaited(const struct line *line)
     const struct hold *hold = &line->agents->hold;
     const uint64_t id = line->word.hold_id;
 
-    return id != 0 &&
-           ((hold->asker == line->voice && hold->id == id) || voice_drain_id(line->voice) == id);
+    return id != 0 && ((hold->asker == line->voice && hold->id == id) ||
+                       (hold->notifier == line->voice && hold->notice_id == id) ||
+                       voice_drain_id(line->voice) == id);
 }
 
 static void
@@ -205,14 +207,17 @@ keep_word(struct line *line, int64_t now)
         w->call =
             post(a,
                  line->voice,
-                 (struct call_request){.target = "/hawser/quiet", .is_followed = !w->is_quiet},
-                 json_pack("{s:s,s:I,s:b}",
+                 (struct call_request){.target = "/hawser/quiet",
+                                       .is_followed = !w->is_quiet || a->hold.notifier != NULL},
+                 json_pack("{s:s,s:I,s:b,s:b}",
                            "gateway",
                            a->name,
                            "id",
                            (json_int_t)w->hold_id,
                            "is_quiet",
-                           w->is_quiet));
+                           w->is_quiet,
+                           "is_overdue",
+                           w->is_overdue));
     }
 }
 
@@ -297,18 +302,38 @@ hapool_agents_fact(struct hapool_agents *agents, struct hapool_fact *out)
 }
 
 static void
-say(struct word *w, uint64_t hold_id, bool is_quiet)
+say(struct word *w, uint64_t hold_id, bool is_quiet, bool is_overdue)
 {
-    w->is_due |= hold_id != w->hold_id || is_quiet != w->is_quiet;
+    w->is_due |= hold_id != w->hold_id || is_quiet != w->is_quiet || is_overdue != w->is_overdue;
+    w->is_overdue = is_overdue;
     w->hold_id = hold_id;
     w->is_quiet = is_quiet;
 }
 
 void
-hapool_agents_say_quiet(struct hapool_agents *agents, uint64_t hold_id, bool is_quiet)
+hapool_agents_say_quiet(struct hapool_agents *agents,
+                        uint64_t hold_id,
+                        bool is_quiet,
+                        bool is_overdue)
 {
     if (agents->hold.asker != NULL) {
-        say(&agents->lines[agents->hold.asker - agents->voices.at].word, hold_id, is_quiet);
+        say(&agents->lines[agents->hold.asker - agents->voices.at].word,
+            hold_id,
+            is_quiet,
+            is_overdue && !is_quiet);
+    }
+}
+
+void
+hapool_agents_say_calm(struct hapool_agents *agents, bool is_calm)
+{
+    const struct hold *hold = &agents->hold;
+
+    if (hold->notifier != NULL) {
+        say(&agents->lines[hold->notifier - agents->voices.at].word,
+            hold->notice_id,
+            is_calm,
+            false);
     }
 }
 
@@ -320,7 +345,7 @@ hapool_agents_say_drained(struct hapool_agents *agents,
     for (unsigned i = 0; i < agents->config->n_nodes; i++) {
         for (size_t k = 0; k < VOICES_MAX && fact->drain_id[i] != 0; k++) {
             if (strcmp(agents->voices.at[k].address, agents->config->nodes[i]) == 0) {
-                say(&agents->lines[k].word, fact->drain_id[i], (drained >> i & 1) != 0);
+                say(&agents->lines[k].word, fact->drain_id[i], (drained >> i & 1) != 0, false);
             }
         }
     }

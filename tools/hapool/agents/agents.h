@@ -28,8 +28,15 @@ bool hapool_agents_poll(struct hapool_agents *agents, struct pollfd *fds, unsign
 /* What is believed now. Does not wait. */
 void hapool_agents_fact(struct hapool_agents *agents, struct hapool_fact *out);
 
-/* Answers the hold of that id: whether transactions still run. It is sent until it arrives. */
-void hapool_agents_say_quiet(struct hapool_agents *agents, uint64_t hold_id, bool is_quiet);
+/* Answers the hold of that id: whether transactions still run, and whether they should no longer be
+ * waited for. It is sent until it arrives. */
+void hapool_agents_say_quiet(struct hapool_agents *agents,
+                             uint64_t hold_id,
+                             bool is_quiet,
+                             bool is_overdue);
+
+/* Answers the notice that the last fact has. */
+void hapool_agents_say_calm(struct hapool_agents *agents, bool is_calm);
 
 /* Answers the drains that `fact` has; `drained` has a bit for each node that no reader uses. */
 void hapool_agents_say_drained(struct hapool_agents *agents,

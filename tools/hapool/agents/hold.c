@@ -4,21 +4,49 @@
 
 #include "tools/hapool/agents/page.h"
 
+/* The id of the hold or notice that this voice asks for, as the holder of that reign; else 0. */
+static uint64_t
+asked_id(const struct voice *voice, const char *key, uint64_t reign)
+{
+    const json_t *asked = json_object_get(voice->picture, key);
+    const char *holder = text_of(json_object_get(voice->picture, "reign"), "holder");
+
+    return (uint64_t)int_of(asked, "reign") == reign && strcmp(voice->address, holder) == 0
+               ? (uint64_t)int_of(asked, "id")
+               : 0;
+}
+
+static int64_t
+asked_until(const struct voice *voice, const char *key, int64_t now)
+{
+    const int64_t ms = int_of(json_object_get(voice->picture, key), "ms");
+
+    return now + (ms < 0 ? 0 : ms < HOLD_LONGEST_MS ? ms : HOLD_LONGEST_MS);
+}
+
 static void
 begin_if_asked(struct hold *hold, const struct voice *voice, uint64_t reign, int64_t now)
 {
-    const json_t *asked = json_object_get(voice->picture, "hold");
-    const char *holder = text_of(json_object_get(voice->picture, "reign"), "holder");
-    const uint64_t id = (uint64_t)int_of(asked, "id");
-    const int64_t ms = int_of(asked, "ms");
+    const uint64_t id = asked_id(voice, "hold", reign);
 
-    if (id != 0 && (id != hold->id || reign != hold->reign) &&
-        (uint64_t)int_of(asked, "reign") == reign && strcmp(voice->address, holder) == 0) {
-        *hold = (struct hold){.asker = voice,
-                              .id = id,
-                              .reign = reign,
-                              .until = now + (ms < HOLD_LONGEST_MS ? ms : HOLD_LONGEST_MS)};
+    if (id != 0 && (id != hold->id || reign != hold->reign)) {
+        hold->asker = voice;
+        hold->id = id;
+        hold->reign = reign;
+        hold->until = asked_until(voice, "hold", now);
     }
+}
+
+static void
+follow_notice(struct hold *hold, const struct voice *voice, uint64_t reign, int64_t now)
+{
+    const uint64_t id = voice == NULL ? 0 : asked_id(voice, "notice", reign);
+
+    if (id != hold->notice_id) {
+        hold->notice_until = id == 0 ? 0 : asked_until(voice, "notice", now);
+    }
+    hold->notice_id = id;
+    hold->notifier = id == 0 ? NULL : voice;
 }
 
 static bool
@@ -40,6 +68,9 @@ hold_follow(struct hold *hold, const struct voice *believed, int64_t now, struct
                                 (fact->reign > hold->reign && fact->is_opened))) {
         hold->asker = NULL;
     }
+    follow_notice(hold, believed, fact->reign, now);
+    fact->notice_id = hold->notice_id;
+    fact->notice_until = hold->notice_until;
     fact->hold_id = hold->asker == NULL ? 0 : hold->id;
     fact->hold_until = hold->asker == NULL ? 0 : hold->until;
 }

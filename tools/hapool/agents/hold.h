@@ -19,6 +19,9 @@ struct hold {
     uint64_t id;               /* of the last one, with its reign */
     uint64_t reign;
     int64_t until;
+    const struct voice *notifier; /* it gives notice of a hold; NULL = nobody does */
+    uint64_t notice_id;
+    int64_t notice_until;
 };
 
 /* `believed` and `fact` are what voices_weigh() gave; the hold in force is entered in `fact`. */

@@ -8,6 +8,7 @@
 #include <sys/param.h>
 #include <sys/resource.h>
 
+#include "tools/hapool/pgbouncer/oldest.h"
 #include "tools/hapool/pgbouncer/peers.h"
 #include "tools/hapool/pgbouncer/pool.h"
 
@@ -182,6 +183,17 @@ follow(const struct hapool_config *config, const struct hapool_fact *fact)
     return wake;
 }
 
+/* The read port is left to the hold: it leads to the primary only while there is no standby. */
+static int64_t
+oldest(const struct hapool_config *config, const struct hapool_fact *fact, int64_t now)
+{
+    static struct oldest seen;
+
+    (void)config;
+    (void)fact;
+    return oldest_look(&seen, &gateway.pools[AIM_WRITE].console, now);
+}
+
 static void
 stop(const struct hapool_config *config, pid_t pooler)
 {
@@ -195,6 +207,7 @@ stop(const struct hapool_config *config, pid_t pooler)
 const struct hapool_driver pgbouncer_driver = {
     .name = "pgbouncer",
     .title = "PgBouncer",
+    .is_patient = true,
     .secrets = SECRET_BIT(SECRET_POOLER),
     .read = pgbouncer_config_read,
     .check = pgbouncer_config_check,
@@ -202,6 +215,7 @@ const struct hapool_driver pgbouncer_driver = {
     .start = start,
     .reload = reload,
     .follow = follow,
+    .oldest = oldest,
     .stop = stop,
     .health = pgbouncer_health,
 };

@@ -104,6 +104,14 @@ cache_expire(void)
     cache.until = 0;
 }
 
+void
+cache_expire_older(int64_t at)
+{
+    if (cache.until - REUSE_MS <= at) {
+        cache_expire();
+    }
+}
+
 /* On reuse Pgpool puts the name between quotes as it is, in a statement of at most 1 kB. */
 static bool
 has_odd_name(const char *startup, size_t n)
@@ -191,6 +199,17 @@ cache_has_failed_transaction(void)
 {
     for (unsigned i = 0; i < cache.n; i++) {
         if (cache.servers[i].conversation.status == 'E') {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool
+cache_has_transaction(void)
+{
+    for (unsigned i = 0; i < cache.n; i++) {
+        if (cache.servers[i].conversation.status != 'I') {
             return true;
         }
     }

@@ -32,7 +32,7 @@ select(int nfds,
 {
     const struct wait w = {nfds, {readfds, writefds, exceptfds}, timeout};
 
-    if (readfds != NULL && client_has_listener(readfds)) {
+    if (readfds != NULL && client_has_listener(nfds, readfds)) {
         return client_wait_for_next(&w);
     }
     return readfds != NULL && frontend.fd >= 0 ? session_wait(&w) : client_select(&w);

@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/time.h>
@@ -19,6 +20,7 @@
 
 #define HEAD_START_US 2000
 #define TICK_MS 100
+#define NO_FORKS_MS 1100 /* Pgpool's main process sleeps for a second after a change of servers */
 
 static const struct timeval TICK = {.tv_usec = TICK_MS * 1000L};
 
@@ -44,8 +46,13 @@ client_is_accepted(int fd)
 }
 
 bool
-client_has_listener(const fd_set *set)
+client_has_listener(int nfds, const fd_set *set)
 {
+    for (int fd = 0; fd < nfds && client.listener < 0; fd++) {
+        if (FD_ISSET(fd, set) && full_listener_kind(fd) != LISTENER_OTHER) {
+            client.listener = fd;
+        }
+    }
     return client.listener >= 0 && FD_ISSET(client.listener, set);
 }
 
@@ -111,6 +118,54 @@ client_select(const struct wait *w)
     return call_select(w, w->timeout);
 }
 
+/* False if the set had none. */
+static bool
+remove_tcp_listeners(int nfds, fd_set *set)
+{
+    bool has_any = false;
+
+    for (int fd = 0; fd < nfds; fd++) {
+        if (FD_ISSET(fd, set) && full_listener_kind(fd) == LISTENER_TCP) {
+            FD_CLR(fd, set);
+            has_any = true;
+        }
+    }
+    return has_any;
+}
+
+/* Pgpool may end its children when the primary changes, so clients are safe only in the backlog.
+ * And a child that learns of one during that change sleeps for a second. The health check comes by
+ * the Unix socket, and is served meanwhile. */
+static int
+select_listeners(const struct wait *w, struct timeval *timeout)
+{
+    static int64_t since; /* this child has seen a client there without a break; 0 = it has not */
+    const fd_set asked = *w->sets[0];
+    const int bell = admission_bell();
+    const struct wait with_bell = {MAX(w->nfds, bell + 1), {w->sets[0]}, NULL};
+
+    for (;; *w->sets[0] = asked) {
+        int n = call_select(w, timeout);
+        const int64_t came_at = since != 0 ? since : preload_now_ms();
+        const int ms = admission_backlog_ms(came_at);
+
+        since = 0;
+        if (n <= 0 || ms == 0 || !remove_tcp_listeners(w->nfds, w->sets[0])) {
+            return n;
+        }
+        since = came_at;
+        *w->sets[0] = asked;
+        (void)remove_tcp_listeners(w->nfds, w->sets[0]);
+        FD_SET(bell, w->sets[0]);
+        n = call_select(&with_bell,
+                        &(struct timeval){.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000L});
+        if (n <= 0 || !FD_ISSET(bell, w->sets[0])) {
+            return n;
+        }
+        since = 0;
+    }
+}
+
 /* A child that waits for a client ends with its cache, as it does after child_life_time. */
 int
 client_wait_for_next(const struct wait *w)
@@ -121,12 +176,13 @@ client_wait_for_next(const struct wait *w)
 
     frontend_close();
     full_leave();
+    admission_leave();
     if (left == 0) {
         exit(EXIT_AND_RESTART);
     }
     const bool is_sooner = left > 0 && (timeout == NULL || timeout->tv_sec > rest.tv_sec);
 
-    return call_select(w, is_sooner ? &rest : timeout);
+    return select_listeners(w, is_sooner ? &rest : timeout);
 }
 
 int
@@ -166,6 +222,28 @@ client_wait_for_both(const struct wait *w)
     return client_select(w);
 }
 
+/* After a change of servers, each child that comes back without a client exits. The clients of a
+ * hold need those children before the main process forks again. */
+static int
+accept_or_stay(int fd, enum listener kind, __SOCKADDR_ARG addr, socklen_t *addr_len)
+{
+    struct pollfd backlog = {.fd = fd, .events = POLLIN};
+
+    for (;;) {
+        const int accepted = full_may_accept(kind) ? accept4(fd, addr, addr_len, 0) : -1;
+        const int why = errno;
+        const int64_t released_ms = preload_now_ms() - admission_held_until();
+
+        if (accepted >= 0 || why != EAGAIN || kind != LISTENER_TCP || released_ms < 0 ||
+            released_ms >= NO_FORKS_MS) {
+            errno = why;
+            return accepted;
+        }
+        full_leave();
+        (void)poll(&backlog, 1, (int)(NO_FORKS_MS - released_ms));
+    }
+}
+
 /* All idle children race for each client. Those with a cache get a head start, or a client would
  * rarely meet one, and every child would come to hold connections. */
 int
@@ -182,11 +260,7 @@ client_accept(int fd, enum listener kind, __SOCKADDR_ARG addr, socklen_t *addr_l
     if (cache_is_empty()) {
         (void)usleep(HEAD_START_US);
     }
-    if (!full_may_accept(fd, kind)) {
-        errno = EAGAIN;
-        return -1;
-    }
-    accepted = accept4(fd, addr, addr_len, 0);
+    accepted = accept_or_stay(fd, kind, addr, addr_len);
     if (accepted >= 0) {
         client.accepted = inode_of(accepted);
         cache_offer();

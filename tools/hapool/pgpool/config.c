@@ -124,6 +124,8 @@ pgpool_config_read(struct hapool_config *out, struct err *err)
     if (env_get("HA_WAIT_MS") == NULL) {
         out->wait_ms = WAIT_MS;
     }
+    /* Only the library sees where a transaction ends, and only if the session passes Pgpool by. */
+    out->can_hold = pgpool_interpreting_setting(out, PGPOOL_USUAL_PORT) == NULL;
     if (out->port == out->port_pcp) {
         return err_set(
             err, HA_EINVAL, "PGPOOL_PORT=%u: PCP has that port; allowed: any other", out->port);

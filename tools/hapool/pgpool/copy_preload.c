@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <openssl/err.h>
 #include <poll.h>
+#include <string.h>
 #include <sys/socket.h>
 
 #include "tools/hapool/pgpool/intent.h"
@@ -50,9 +51,28 @@ pass_answers(struct copy *c)
 
     while (conversation_take_answer(c->conversation, &bytes, &n)) {
         counters_add(&c->conversation->answers);
+        if (c->conversation->answers.start[0] == 'Z' && c->conversation->status == 'I') {
+            admission_note_commit();
+        }
     }
     c->n_to_client = c->server->n;
     forward(c->server, c->client, &c->n_to_client);
+}
+
+static bool
+is_between_transactions(const struct copy *c)
+{
+    return conversation_is_answered(c->conversation) && c->conversation->status == 'I';
+}
+
+/* A client that pipelines is never between two transactions, unless its next one is kept back. */
+static bool
+must_wait_for_answers(const struct copy *c, uint8_t type)
+{
+    const struct conversation *talk = c->conversation;
+
+    return talk->requests.at == 0 && talk->n_owed > 0 && !talk->needs_sync && type != 0 &&
+           strchr("QPBDECF", type) != NULL && admission_is_due(false);
 }
 
 /* Before a command Pgpool may send a query of its own, which a failed transaction would refuse. */
@@ -75,16 +95,18 @@ pass_requests(struct copy *c)
         const enum intent intent =
             conversation_is_answered(c->conversation) ? intent_of(bytes, n) : INTENT_OTHER;
 
+        c->is_pipeline_held = false;
         if (intent == INTENT_INCOMPLETE || is_for_pgpool(c, intent)) {
             return intent != INTENT_INCOMPLETE;
         }
         if (intent == INTENT_PROBE && c->is_local) {
             memcpy(side_bytes(c->client) + MESSAGE_HEAD_SIZE, COPIED, sizeof COPIED);
         }
-        c->n_to_server = n;
-        while (n > 0) {
+        while (n > 0 && !must_wait_for_answers(c, bytes[0])) {
             (void)conversation_take_request(c->conversation, &bytes, &n);
         }
+        c->n_to_server = c->client->n - n;
+        c->is_pipeline_held = n > 0;
     }
     forward(c->client, c->server, &c->n_to_server);
     return false;
@@ -135,7 +157,13 @@ copy_until_result(struct copy *c, int idle_ms)
 {
     for (;;) {
         pass_answers(c);
+        if (is_between_transactions(c) && is_idle(c) &&
+            admission_is_due(c->client->n == 0 && !side_has_more(c->client))) {
+            return COPY_DISMISSED;
+        }
         const bool is_request_held = pass_requests(c);
+
+        admission_note(is_between_transactions(c) ? SESSION_IDLE : SESSION_BUSY);
 
         if (c->client->is_deaf || c->server->has_ended || (c->client->has_ended && is_idle(c))) {
             return COPY_ENDED;
@@ -146,8 +174,9 @@ copy_until_result(struct copy *c, int idle_ms)
         const bool is_waiting = conversation_awaits_client(c->conversation) && is_flushed(c);
         const int limit_ms = is_waiting ? idle_ms : -1;
 
-        if (!receive(
-                c, is_request_held, c->has_client_left ? SILENCE_AFTER_LEAVING_MS : limit_ms)) {
+        if (!receive(c,
+                     is_request_held || c->is_pipeline_held,
+                     c->has_client_left ? SILENCE_AFTER_LEAVING_MS : limit_ms)) {
             return c->has_client_left ? COPY_ENDED : COPY_TIMED_OUT;
         }
     }

@@ -24,6 +24,7 @@ struct copy {
     /* So many bytes of each buffer the conversation has seen, and the other side must get. */
     size_t n_to_server;
     size_t n_to_client;
+    bool is_pipeline_held; /* further requests wait, because the session is to end */
     bool has_client_left;
     bool has_moved; /* something has arrived during the last copy_run() */
 };
@@ -31,6 +32,7 @@ struct copy {
 enum copy_result {
     COPY_FOR_PGPOOL, /* the session is idle, and the client's next message is Pgpool's */
     COPY_TIMED_OUT,  /* the server has waited for the client for `idle_ms` */
+    COPY_DISMISSED,  /* the session is between two transactions, and hapool wants it to end */
     COPY_ENDED,      /* the process must exit */
 };
 

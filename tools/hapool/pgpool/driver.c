@@ -11,16 +11,22 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "tools/hapool/library.h"
-#include "tools/hapool/out.h"
+#include "tools/hapool/pgbouncer/aim.h"
+#include "tools/hapool/pgpool/hold.h"
 #include "tools/hapool/pgpool/intent.h"
 #include "tools/hapool/pgpool/preload.h"
 #include "tools/hapool/pgpool/relay.h"
 #include "tools/hapool/pgpool/users.h"
 
 #define DRAIN_LOOK_MS 100
+#define REPAIR_MS 1000
+#define DISMISS_MS 5000 /* after PGPOOL_DRAIN_MS, for running transactions */
+/* Without a read port no client is refused: hapool opens the port again, at its next look. */
+#define REOPEN_MS 2000
 
 /* Between the signal to stop and Pgpool's end. */
 static struct {
@@ -29,6 +35,7 @@ static struct {
 } draining;
 
 static pid_t started;
+static struct pgpool_hold hold = {.read.nodes_of = relay_nodes_of};
 
 static bool
 has_text(const char *program, const char *text)
@@ -120,14 +127,30 @@ link_passfile(const struct hapool_config *config)
     }
 }
 
+static int
+open_admissions(const struct hapool_config *config, struct err *err)
+{
+    const unsigned wait_ms = config->wait_ms + (config->port_read == 0 ? REOPEN_MS : 0);
+    const unsigned spare = GATEWAY_SPARE_CHILDREN;
+    char dir[HAPOOL_PATH_MAX + 8];
+
+    (void)PATH_FORMAT(dir, "%s/" RELAY_DIR, config->run_dir);
+    if (admission_open(&hold.usual, config->run_dir, config->n_children + spare, wait_ms, err) !=
+        HA_OK) {
+        return err->code;
+    }
+    return admission_open(&hold.read, dir, config->n_read_sessions + spare, wait_ms, err);
+}
+
 static pid_t
 start(const struct hapool_config *config, const struct hapool_fact *fact, struct err *err)
 {
     (void)hapool_render_note_role(config, fact);
-    if (hapool_render(config, fact, err) != HA_OK || relay_start(config, err) != HA_OK) {
+    if (hapool_render(config, fact, err) != HA_OK || relay_start(config, err) != HA_OK ||
+        open_admissions(config, err) != HA_OK) {
         return -1;
     }
-    read_port_follow(config, fact);
+    (void)read_port_follow(config, fact, &hold.read);
     read_port_keep_running(config);
     started = pgpool_spawn(config, PGPOOL_USUAL_PORT, err);
     return started;
@@ -173,41 +196,84 @@ count_clients(uint16_t port)
     return count_in("/proc/net/tcp", port) + count_in("/proc/net/tcp6", port);
 }
 
-/* Pgpool's own smart shutdown has no limit, and cannot be made a fast one later. */
-static struct hapool_wake
-drain(const struct hapool_config *config)
+/* Clients have PGPOOL_DRAIN_MS to leave, and then their sessions end as in a hold. Pgpool's own
+ * smart shutdown has no limit, and cannot be made a fast one later. */
+static void
+drain(const struct hapool_config *config, bool has_sessions)
 {
-    const bool is_used = count_clients(config->port) + count_clients(config->port_read) > 0;
+    const int64_t overdue_ms = clock_ms() - draining.until;
+    const bool is_dismissing = hold.usual.page->is_stopping;
+    const bool is_used = is_dismissing
+                             ? has_sessions
+                             : count_clients(config->port) + count_clients(config->port_read) > 0;
 
-    if (draining.pooler != 0 && (!is_used || clock_ms() >= draining.until)) {
+    if (draining.pooler != 0 && (!is_used || overdue_ms >= (config->can_hold ? DISMISS_MS : 0))) {
         read_port_signal(SIGINT);
         (void)kill(draining.pooler, SIGINT);
         draining.pooler = 0;
+    } else if (overdue_ms >= 0) {
+        admission_stop(&hold.usual);
+        admission_stop(&hold.read);
     }
-    return (struct hapool_wake){.at = clock_ms() + DRAIN_LOOK_MS, .fd = -1};
+}
+
+/* Ms until the next look. */
+static int64_t
+repair(const struct hapool_config *config, const struct hapool_fact *fact)
+{
+    static struct hapool_patience patience;
+    char text[256];
+
+    patience.is_handed_over = hold.ended_at != 0;
+    const int64_t ms = hapool_follow(config, &patience, fact, &hold.usual, text, sizeof text);
+
+    if (text[0] != 0) {
+        hapool_say("repair", "%s", text);
+    }
+    if (patience.is_settled) {
+        pgpool_hold_settle(&hold);
+    }
+    return hold.ended_at != 0 ? HOLD_LOOK_MS : ms;
 }
 
 static struct hapool_wake
 follow(const struct hapool_config *config, const struct hapool_fact *fact)
 {
-    static struct hapool_patience patience;
+    static int64_t repaired_at;
+    const struct read_plan reads = read_port_follow(config, fact, &hold.read);
+    struct hapool_wake wake = {.fd = -1};
+    const bool has_sessions = pgpool_hold_follow(&hold, config, fact, &reads, &wake);
+    const bool is_holding = hold.usual.is_held && hold.ended_at == 0;
     struct err err = {0};
-    char text[256];
-    int64_t ms;
+    int64_t ms = DRAIN_LOOK_MS;
 
-    read_port_follow(config, fact);
     if (draining.until != 0) {
-        return drain(config);
+        drain(config, has_sessions);
+    } else {
+        read_port_keep_running(config);
+        if (hapool_render_note_role(config, fact) && reload(config, started, &err) != HA_OK) {
+            hapool_say("reload", "%s", err.text);
+        }
     }
-    read_port_keep_running(config);
-    if (hapool_render_note_role(config, fact) && reload(config, started, &err) != HA_OK) {
-        hapool_say("reload", "%s", err.text);
+    /* A look over PCP may take a second, in which sessions would not end and a hold would last. */
+    if (!is_holding &&
+        (!has_sessions || hold.ended_at != 0 || clock_ms() - repaired_at >= REPAIR_MS) &&
+        (draining.until == 0 || hold.ended_at != 0)) {
+        ms = repair(config, fact);
+        repaired_at = clock_ms();
     }
-    ms = hapool_follow(config, &patience, fact, text, sizeof text);
-    if (text[0] != 0) {
-        hapool_say("repair", "%s", text);
-    }
-    return (struct hapool_wake){.at = clock_ms() + ms, .fd = -1};
+    wake.at = clock_ms() + (has_sessions ? HOLD_LOOK_MS : ms);
+    return wake;
+}
+
+static int64_t
+oldest(const struct hapool_config *config, const struct hapool_fact *fact, int64_t now)
+{
+    const int64_t writer = admission_oldest(&hold.usual, ADMISSION_ALL);
+    const int64_t other = admission_oldest(&hold.read, aim_node(config, fact->primary));
+
+    (void)now;
+    return writer == 0 || other == 0 ? writer + other : MIN(writer, other);
 }
 
 static void
@@ -281,9 +347,12 @@ health(const struct hapool_config *config)
     struct pcp_session session;
     struct hapool_fact fact;
     char reads[512];
+    struct admission_page page;
+    const bool has_page = admission_read(config->run_dir, &page);
     /* A restart would bring no primary, and would end the sessions of the read port. */
-    const bool is_closed = out_read_note(config->run_dir, PGPOOL_CLOSED, text, sizeof text);
-    const bool is_answered = is_closed || hapool_answers(config, text, sizeof text);
+    const bool is_closed = has_page && page.is_closed;
+    const bool is_held = has_page && clock_ms() < page.held_until;
+    const bool is_answered = is_closed || is_held || hapool_answers(config, text, sizeof text);
 
     if (!is_answered && !is_full(config, text)) {
         (void)printf("a query through Pgpool fails: %s\n", text);
@@ -331,6 +400,7 @@ const struct hapool_driver pgpool_driver = {
     .start = start,
     .reload = reload,
     .follow = follow,
+    .oldest = oldest,
     .stop = stop,
     .health = health,
 };

@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "agent/pcp/pcp_facts.h"
-#include "tools/hapool/out.h"
 
 #define LOOK_MS 1000
 #define LOOK_CLOSELY_MS 300 /* when nobody else does, or something is wrong */
@@ -133,7 +132,7 @@ hapool_next(struct hapool_patience *p,
             int64_t now,
             struct gateway_plan *plan)
 {
-    const struct gateway_wish wish = wish_for(config, fact, view);
+    struct gateway_wish wish = wish_for(config, fact, view);
     struct gateway_tries tries;
     bool is_it;
 
@@ -141,6 +140,7 @@ hapool_next(struct hapool_patience *p,
         p->reign = fact->reign;
         memset(&p->tries, 0, sizeof p->tries);
     }
+    wish.is_handed_over = p->is_handed_over;
     tries = p->tries;
     gateway_make_plan(&wish, view, &tries, mono_ms(now), plan);
     is_it = is_due(p, fact->reach, view, plan, now);
@@ -191,13 +191,26 @@ has_primary(const struct gateway_facts *view, const char *primary)
     return false;
 }
 
+/* Pgpool logs in at every attached server, so the one that has stopped must be detached too. */
+static bool
+is_settled(const struct gateway_facts *view, const char *primary)
+{
+    unsigned n_up = 0;
+
+    for (uint32_t i = 0; i < view->n_nodes; i++) {
+        n_up += view->nodes[i].state == GATEWAY_NODE_UP;
+    }
+    return has_primary(view, primary) && (n_up == 1 || !view->is_one_server);
+}
+
 /* Closes the usual port while it leads to no primary; for HA_WAIT_MS only, if readers have no port
  * of their own. In any doubt it is open: the fence keeps a wrong server from acknowledging
  * writes. */
 static bool
 close_without_primary(const struct hapool_config *config,
                       const struct hapool_fact *fact,
-                      const struct gateway_facts *view)
+                      const struct gateway_facts *view,
+                      struct admission *admission)
 {
     static int64_t since; /* 0 = it has a primary */
     const int64_t now = clock_ms();
@@ -208,18 +221,15 @@ close_without_primary(const struct hapool_config *config,
 
     /* That cluster's agents tell Pgpool of their own primary, and its fence is open. */
     if (fact->foreign != 0 && (fact->primary[0] == 0 || is_lacking)) {
-        out_note(config->run_dir,
-                 PGPOOL_CLOSED,
-                 "a server belongs to another cluster; hactl status says which");
+        admission_close(admission, "a server belongs to another cluster; hactl status says which");
         return true;
     }
     since = !is_lacking ? 0 : since != 0 ? since : now;
     const bool is_closed = is_lacking && pgpool_is_one_server(config, fact) &&
                            (config->port_read != 0 || now - since < config->wait_ms);
 
-    out_note(config->run_dir,
-             PGPOOL_CLOSED,
-             is_closed ? "the cluster has no primary now; hactl status says why" : NULL);
+    admission_close(admission,
+                    is_closed ? "the cluster has no primary now; hactl status says why" : NULL);
     return is_closed;
 }
 
@@ -227,6 +237,7 @@ int64_t
 hapool_follow(const struct hapool_config *config,
               struct hapool_patience *patience,
               const struct hapool_fact *fact,
+              struct admission *admission,
               char *text,
               size_t size)
 {
@@ -236,19 +247,21 @@ hapool_follow(const struct hapool_config *config,
     struct gateway_plan plan;
 
     text[0] = 0;
+    patience->is_settled = false;
     if ((fact->primary[0] == 0 && fact->led_term == 0) ||
         hapool_pcp(config, &look, 1, &session) != HA_OK) {
-        (void)close_without_primary(config, fact, &view);
+        (void)close_without_primary(config, fact, &view, admission);
         patience->since = 0;
         return LOOK_MS;
     }
     pcp_take_nodes(&session, &view);
     view.is_one_server = pgpool_is_one_server(config, fact);
     view.read_port = config->port_read;
+    patience->is_settled = is_settled(&view, fact->primary);
     if (hapool_next(patience, config, fact, &view, clock_ms(), &plan)) {
         tell(config, fact, &plan, text, size);
     }
-    if (close_without_primary(config, fact, &view) && fact->primary[0] != 0) {
+    if (close_without_primary(config, fact, &view, admission) && fact->primary[0] != 0) {
         return clock_ms() - patience->since < GATEWAY_TELL_AGAIN_MS ? LOOK_CLOSED_MS
                                                                     : LOOK_CLOSELY_MS;
     }

@@ -6,14 +6,11 @@
  * waits for a session to end; later clients wait behind it, in the kernel's backlog. The other
  * child stays free for the health check, which comes by the Unix socket. Both limits are System V
  * semaphores, because the kernel gives back the share of a child that dies.
- *
- * Clients also wait while the file HAPOOL_CLOSED exists, whose text says why no server is there.
  */
 #include "tools/hapool/pgpool/preload.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <netinet/tcp.h>
 #include <openssl/ssl.h>
 #include <poll.h>
@@ -31,9 +28,7 @@
 
 #define PATIENCE_S 3
 #define TICK_MS 50
-#define CLOSED_TICK_MS 5
 #define FIRST_BYTES_MS 1000
-#define REASON_MAX 400
 
 enum limit { LIMIT_SESSIONS = 0, LIMIT_TCP_CLIENTS, LIMIT_COUNT };
 
@@ -44,7 +39,9 @@ static struct {
     int semaphores;
     pid_t creator; /* 0 = there are none */
     bool is_held[LIMIT_COUNT];
-    int64_t until; /* the client of this process waits for a session so long */
+    enum listener kind; /* of this process's client */
+    int64_t came_at;
+    int64_t until; /* that client waits for a session so long */
 } queue;
 
 /* At the first fork, and not at the start: a script that becomes Pgpool would leave a set
@@ -134,53 +131,10 @@ full_listener_kind(int fd)
     return ntohs(own.inet.sin_port) == queue.port ? LISTENER_TCP : LISTENER_OTHER;
 }
 
-static bool
-is_closed(char reason[REASON_MAX])
-{
-    const char *path = getenv("HAPOOL_CLOSED");
-    const int fd = path == NULL ? -1 : open(path, O_RDONLY | O_CLOEXEC);
-
-    if (fd < 0) {
-        return false;
-    }
-    const ssize_t len = pread(fd, reason, REASON_MAX - 1, 0);
-
-    reason[len > 0 ? len : 0] = 0;
-    reason[strcspn(reason, "\n")] = 0;
-    (void)close(fd);
-    return true;
-}
-
-static int64_t
-closed_wait_ms(void)
-{
-    const char *text = getenv("HAPOOL_WAIT_MS");
-
-    return text == NULL ? 0 : strtol(text, NULL, 10);
-}
-
-/* Pgpool ends its children when the primary changes, so clients are safe only in the backlog. */
-static bool
-is_left_in_backlog(int listener)
-{
-    static int64_t since; /* this child has seen a client there without a break; 0 = it has not */
-    struct pollfd backlog = {.fd = listener, .events = POLLIN};
-    char reason[REASON_MAX];
-
-    since = since != 0 ? since : preload_now_ms();
-    if (!is_closed(reason) || preload_now_ms() - since >= closed_wait_ms()) {
-        since = 0;
-        return false;
-    }
-    (void)poll(NULL, 0, CLOSED_TICK_MS);
-    since = poll(&backlog, 1, 0) > 0 ? since : 0;
-    return true;
-}
-
 bool
-full_may_accept(int listener, enum listener kind)
+full_may_accept(enum listener kind)
 {
-    return kind != LISTENER_TCP || (!is_left_in_backlog(listener) && take(LIMIT_TCP_CLIENTS, true));
+    return kind != LISTENER_TCP || take(LIMIT_TCP_CLIENTS, true);
 }
 
 /* The protocol's version, or the code of a request. */
@@ -263,11 +217,11 @@ take_session(void)
 bool
 full_admit(int fd, enum listener kind)
 {
-    const int64_t came_at = preload_now_ms() - waited_ms(fd);
     struct pollfd readable = {.fd = fd, .events = POLLIN};
-    char reason[REASON_MAX];
 
-    queue.until = came_at + (kind == LISTENER_TCP ? queue.wait_ms : 0);
+    queue.kind = kind;
+    queue.came_at = preload_now_ms() - waited_ms(fd);
+    queue.until = queue.came_at + (kind == LISTENER_TCP ? queue.wait_ms : 0);
     (void)poll(&readable, 1, FIRST_BYTES_MS);
     for (;;) {
         const enum opening opening = cancel_peek(fd);
@@ -275,15 +229,11 @@ full_admit(int fd, enum listener kind)
         if (opening == OPENING_CANCEL || opening == OPENING_DONE) {
             return opening == OPENING_CANCEL;
         }
-        if (kind == LISTENER_TCP && is_closed(reason)) {
-            if (preload_now_ms() >= came_at + closed_wait_ms()) {
-                refuse_and_exit("57P03", reason);
-            }
-            (void)poll(NULL, 0, CLOSED_TICK_MS);
-        } else if (opening == OPENING_TLS) {
+        if (opening == OPENING_TLS) {
             (void)take(LIMIT_SESSIONS, false); /* a later client must not overtake this one */
             return true;
-        } else if (take_session()) {
+        }
+        if (take_session()) {
             return true;
         }
         cache_close_if_expired();
@@ -291,12 +241,19 @@ full_admit(int fd, enum listener kind)
 }
 
 void
-full_admit_tls(void)
+full_admit_login(void)
 {
     const unsigned login_s = alarm(0); /* the wait is no part of authentication_timeout */
 
-    while (!take_session()) {
+    while (frontend.ssl != NULL && !take_session()) {
         cache_close_if_expired();
     }
+    const char *refusal = queue.kind == LISTENER_TCP ? admission_await(queue.came_at) : NULL;
+
     (void)alarm(login_s);
+    if (refusal != NULL) {
+        frontend_fail("57P03", refusal);
+    }
+    cache_expire_older(admission_held_until()); /* their server may have been stopped */
+    cache_close_if_expired();
 }

@@ -12,10 +12,9 @@
 #include "agent/core/view/gateway_plan.h"
 #include "agent/pcp/pcp_wire.h"
 #include "tools/hapool/driver.h"
+#include "tools/hapool/pgpool/admission.h"
 
 #define PGPOOL_PEM "pgpool.pem" /* the certificate and its key, in the run directory */
-/* While this file is there, new clients wait for HA_WAIT_MS, and then get its text as an error. */
-#define PGPOOL_CLOSED "closed"
 
 extern const struct hapool_driver pgpool_driver;
 
@@ -56,7 +55,13 @@ void read_port_signal(int number);
 
 /* read_port.c: chooses the servers of the read port, and ends the sessions on those that are
  * gone. */
-void read_port_follow(const struct hapool_config *config, const struct hapool_fact *fact);
+struct read_plan {
+    bool is_held;     /* it leads to the primary, which is about to stop */
+    uint32_t leaving; /* the servers that are about to stop */
+};
+struct read_plan read_port_follow(const struct hapool_config *config,
+                                  const struct hapool_fact *fact,
+                                  struct admission *admission);
 
 /* read_port.c: for the health check, a clause on where the port leads; false if it is not open. */
 bool read_port_describe(const struct hapool_config *config, char *text, size_t size);
@@ -71,6 +76,8 @@ struct hapool_patience {
     struct gateway_plan told;
     uint64_t reign; /* that the tries were counted under */
     struct gateway_tries tries;
+    bool is_handed_over; /* set by the caller: a hold has just ended */
+    bool is_settled;     /* at the last look, a login would have reached the primary */
 };
 
 /* pcp.c: one session with the Pgpool beside; HA_OK or why not. The result is in `session`. */
@@ -94,6 +101,7 @@ bool hapool_next(struct hapool_patience *patience,
 int64_t hapool_follow(const struct hapool_config *config,
                       struct hapool_patience *patience,
                       const struct hapool_fact *fact,
+                      struct admission *admission,
                       char *text,
                       size_t size);
 

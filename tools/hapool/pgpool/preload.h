@@ -18,6 +18,7 @@
 #include <sys/socket.h>
 #include <time.h>
 
+#include "tools/hapool/pgpool/admission_page.h"
 #include "tools/hapool/pgpool/conversation.h"
 #include "tools/hapool/pgpool/side_preload.h"
 
@@ -83,6 +84,21 @@ preload_find(const char *name, void *call)
 /* reaper_preload.c: like wait3(). */
 pid_t reaper_wait(int *stat_loc, int options, struct rusage *usage);
 
+/* admission_preload.c: what hapool says of logins. A client that came at that time is to stay in
+ * the backlog for so many ms, or until the bell is readable; then the question is asked again. */
+int admission_backlog_ms(int64_t came_at);
+int admission_bell(void);
+int64_t admission_held_until(void);
+
+/* admission_preload.c: a TCP client's session, in this order. admission_await() waits until the
+ * login may go on, or returns why it is refused. admission_is_due() says that the session shall end
+ * if it is between two transactions. */
+const char *admission_await(int64_t came_at);
+void admission_note(enum session_state state);
+void admission_note_commit(void); /* or a rollback */
+bool admission_is_due(bool is_pausing);
+void admission_leave(void);
+
 /* frontend_preload.c: the client's connection; its `fd` is -1 between two clients. The read and the
  * write block, and the read gives 0 at the end. frontend_fail() sends an error, and exits. */
 extern struct side frontend;
@@ -117,6 +133,7 @@ void cache_forget(const SSL *ssl);
 bool cache_is_greeting(const SSL *ssl);
 void cache_end_greeting(const SSL *ssl);
 void cache_expire(void);
+void cache_expire_older(int64_t at); /* if the connections were made before that time */
 void cache_on_write(const SSL *ssl, const uint8_t *bytes, size_t n);
 void cache_on_read(const SSL *ssl, const uint8_t *bytes, size_t n);
 bool cache_is_empty(void);
@@ -133,6 +150,7 @@ struct conversation *cache_conversation(const SSL *ssl);
 SSL *cache_only_server(void); /* NULL if there are several */
 bool cache_are_idle(const fd_set *set);
 bool cache_has_failed_transaction(void);
+bool cache_has_transaction(void);
 bool cache_end_other_transactions(const SSL *kept); /* by closing; false if there were none */
 
 /* What a client has sent first. */
@@ -151,18 +169,18 @@ bool cancel_is_request(const uint8_t *bytes, ssize_t n);
 
 /* full_preload.c, in this order. full_admit() waits for a session, and does not return from a
  * refusal; false if it has dealt with the client. Inside TLS there may be a cancel request, which
- * needs no session, so such a client waits in full_admit_tls(). full_leave() gives back what the
- * others have taken. */
+ * needs no session, so such a client waits in full_admit_login(), where all logins also wait for
+ * hapool. full_leave() gives back what the others have taken. */
 enum listener full_listener_kind(int fd);
-bool full_may_accept(int listener, enum listener kind);
+bool full_may_accept(enum listener kind);
 bool full_admit(int fd, enum listener kind);
-void full_admit_tls(void);
+void full_admit_login(void);
 void full_leave(void);
 
 /* client_preload.c: like accept(). An accepted socket has no server at its other end. */
 int client_accept(int fd, enum listener kind, __SOCKADDR_ARG addr, socklen_t *addr_len);
 bool client_is_accepted(int fd);
-bool client_has_listener(const fd_set *set);
+bool client_has_listener(int nfds, const fd_set *set);
 
 /* client_preload.c: libc's select(), and the same for each of Pgpool's waits. Those for servers do
  * not return if the client has left. */

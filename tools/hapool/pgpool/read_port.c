@@ -56,13 +56,12 @@ announce(const struct hapool_config *config, uint32_t nodes)
     aim_list(config, nodes, list);
     hapool_say("read", "port %u leads to %s", config->port_read, nodes != 0 ? list : "no server");
     out_note(config->run_dir, SERVERS, list);
-    out_note(config->run_dir,
-             RELAY_DIR "/" PGPOOL_CLOSED,
-             nodes != 0 ? NULL : "the cluster has no server that can be read now");
 }
 
-void
-read_port_follow(const struct hapool_config *config, const struct hapool_fact *fact)
+struct read_plan
+read_port_follow(const struct hapool_config *config,
+                 const struct hapool_fact *fact,
+                 struct admission *admission)
 {
     static struct aims aims;
     static int64_t announced = -1;
@@ -85,6 +84,10 @@ read_port_follow(const struct hapool_config *config, const struct hapool_fact *f
         announced = routes.preferred;
         announce(config, routes.preferred);
     }
+    admission_close(
+        admission, routes.preferred != 0 ? NULL : "the cluster has no server that can be read now");
+    return (struct read_plan){.is_held = aims.hold_id != 0 && aim->is_paused,
+                              .leaving = aims.draining | (aims.hold_id != 0 ? aims.primary : 0)};
 }
 
 /* No query is made: a failed check replaces the gateway, which no standby's trouble may cause. */

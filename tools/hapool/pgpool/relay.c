@@ -31,7 +31,8 @@
 struct session {
     LIST_ENTRY(session) link;
     int pgpool;
-    int server; /* -1 until a server has answered */
+    pid_t child; /* of Pgpool, at the other end; 0 = not known */
+    int server;  /* -1 until a server has answered */
     int node;
 };
 
@@ -280,13 +281,10 @@ copy_to_server(void *data)
 static bool
 name_server(const struct session *s, char *path, size_t size)
 {
-    struct ucred child;
-    socklen_t len = sizeof child;
-
-    if (getsockopt(s->pgpool, SOL_SOCKET, SO_PEERCRED, &child, &len) != 0) {
+    if (s->child == 0) {
         return false;
     }
-    (void)snprintf(path, size, "%s/server.%d", relay.dir, (int)child.pid);
+    (void)snprintf(path, size, "%s/server.%d", relay.dir, (int)s->child);
     (void)unlink(path);
     return symlink(relay.nodes[s->node], path) == 0;
 }
@@ -370,8 +368,10 @@ accept_all(void *data)
             continue;
         }
         struct session *s = MUST(malloc(sizeof *s));
+        struct ucred child = {0};
 
-        *s = (struct session){.pgpool = fd, .server = -1, .node = NO_NODE};
+        (void)getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &child, &(socklen_t){sizeof child});
+        *s = (struct session){.pgpool = fd, .child = child.pid, .server = -1, .node = NO_NODE};
         if (pthread_create(&thread, NULL, serve, s) == 0) {
             (void)pthread_detach(thread);
         } else {
@@ -423,4 +423,18 @@ relay_route(const struct hapool_config *config, struct relay_routes routes)
         }
     }
     (void)pthread_mutex_unlock(&relay.lock);
+}
+
+uint32_t
+relay_nodes_of(pid_t child)
+{
+    const struct session *s;
+    uint32_t nodes = 0;
+
+    (void)pthread_mutex_lock(&relay.lock);
+    for (s = LIST_FIRST(&relay.sessions); s != NULL; s = LIST_NEXT(s, link)) {
+        nodes |= s->child == child && s->node != NO_NODE ? 1U << s->node : 0;
+    }
+    (void)pthread_mutex_unlock(&relay.lock);
+    return nodes;
 }

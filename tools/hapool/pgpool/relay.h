@@ -26,6 +26,9 @@ int relay_start(const struct hapool_config *config, struct err *err) HA_MUST_CHE
 
 void relay_route(const struct hapool_config *config, struct relay_routes routes);
 
+/* The set of the servers to which that child of Pgpool is joined. */
+uint32_t relay_nodes_of(pid_t child);
+
 /* Where the usual port's cancel requests go: NULL = to the servers. If a session has several
  * servers, only its own Pgpool knows all keys, so they go to the other gateways instead. */
 void relay_route_cancels(const struct hapool_peers *peers);

@@ -189,11 +189,21 @@ roll_back(void)
     }
 }
 
+/* What the client has sent since its last answer has reached no server. Pools take this error for a
+ * dead connection more surely than a silent close. */
+static _Noreturn void
+dismiss(void)
+{
+    admission_leave();
+    frontend_fail("57P01", "terminating connection due to administrator command");
+}
+
 static int
 give_next_message(const struct wait *w)
 {
     const enum intent intent = intent_of(side_bytes(&frontend), frontend.n);
 
+    admission_note(SESSION_BUSY);
     if (intent == INTENT_TERMINATE && session.phase == PHASE_LENT &&
         session.copy.conversation->status != 'I') {
         roll_back();
@@ -216,6 +226,9 @@ copy_session(const struct wait *w)
     if (conversation_is_idle(session.copy.conversation)) {
         session.phase = PHASE_LENT;
     }
+    if (result == COPY_DISMISSED) {
+        dismiss();
+    }
     return result == COPY_FOR_PGPOOL ? give_next_message(w)
                                      : nothing_ready(w, session.copy.has_moved);
 }
@@ -237,7 +250,14 @@ wait_with_several_servers(const struct wait *w)
     const enum intent intent =
         passing == PASSING_ALL ? INTENT_OTHER : intent_of(side_bytes(&frontend), frontend.n);
 
+    if (!cache_has_transaction()) {
+        admission_note(SESSION_IDLE);
+        if (admission_is_due(frontend.n == 0 && !side_has_more(&frontend))) {
+            dismiss();
+        }
+    }
     if (intent == INTENT_OTHER || intent == INTENT_PROBE) {
+        admission_note(SESSION_BUSY);
         session.phase = PHASE_ROUTING;
         route_begin();
         return client_ready(w);

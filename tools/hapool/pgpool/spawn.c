@@ -11,9 +11,6 @@
 #include "tools/hapool/pgpool/relay.h"
 #include "tools/hapool/watch_preload.h"
 
-/* Without a read port no client is refused: hapool opens the port again, at its next look. */
-#define REOPEN_MS 2000
-
 /* A reserved_connections of PGPOOL_CONF keeps Pgpool's meaning: clients wait without end if it is
  * 0, and otherwise not at all. */
 static void
@@ -50,10 +47,9 @@ pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, struct e
         is_read_port ? "read.conf" : "pgpool.conf", "pcp.conf", "pool_hba.conf"};
     char files[HA_COUNT_OF(names)][HAPOOL_PATH_MAX + 32];
     char pem[HAPOOL_PATH_MAX + 32];
-    char closed[HAPOOL_PATH_MAX + 32];
+    char admission[HAPOOL_PATH_MAX + 40];
     char cancel[HAPOOL_PATH_MAX + 40];
     char relayed[HAPOOL_PATH_MAX + 32] = "--unset=HAPOOL_RELAYED";
-    char wait[32];
     char preload[LIBRARY_VARIABLE_MAX];
     char queue[64];
     char passing[32];
@@ -63,8 +59,7 @@ pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, struct e
                                 "--block-signal=HUP",
                                 relayed,
                                 cancel,
-                                closed,
-                                wait,
+                                admission,
                                 preload,
                                 pem,
                                 queue,
@@ -84,14 +79,10 @@ pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, struct e
         (void)PATH_FORMAT(files[i], "%s/%s", config->run_dir, names[i]);
     }
     (void)snprintf(pem, sizeof pem, "HAPOOL_PEM=%s/" PGPOOL_PEM, config->run_dir);
-    (void)snprintf(wait,
-                   sizeof wait,
-                   "HAPOOL_WAIT_MS=%u",
-                   config->wait_ms + (config->port_read == 0 ? REOPEN_MS : 0));
     (void)snprintf(cancel, sizeof cancel, "HAPOOL_CANCEL=%s/" RELAY_SOCKET, config->run_dir);
-    (void)snprintf(closed,
-                   sizeof closed,
-                   "HAPOOL_CLOSED=%s/%s" PGPOOL_CLOSED,
+    (void)snprintf(admission,
+                   sizeof admission,
+                   ADMISSION_VARIABLE "=%s/%s" ADMISSION_FILE,
                    config->run_dir,
                    is_read_port ? RELAY_DIR "/" : "");
     if (is_read_port) {

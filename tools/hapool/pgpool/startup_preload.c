@@ -123,9 +123,7 @@ collect_packet(void)
         frontend_fail("0A000", "the gateway supports only version 3 of the protocol");
     }
     negotiate(code);
-    if (frontend.ssl != NULL) {
-        full_admit_tls();
-    }
+    full_admit_login();
     return true;
 }
 

@@ -16,6 +16,7 @@
 #define PAUSE_MS 5000
 
 static struct lab lab;
+static bool is_notice_taken; /* by the gateways of the next lab */
 
 /* Two gateways: the first is prompt, the second in that mood. */
 static void
@@ -32,6 +33,8 @@ begin_with(const struct core_config *config, uint8_t failover, uint8_t mood)
     assert_true(lab_run_until_healthy(&lab, 0, 20000));
     poolers_start(lab.sim, 2);
     lab.sim->poolers[1].mood = mood;
+    lab.sim->poolers[0].takes_notice = lab.sim->poolers[1].takes_notice = is_notice_taken;
+    is_notice_taken = false;
     lab_run(&lab, 10000);
 }
 
@@ -78,6 +81,58 @@ a_switchover_waits_as_long_as_it_is_of_use(void **state)
         assert_true(lab_run_until_healthy(&lab, 1, 20000));
         assert_in_range(hold()->last_ms, CASES[i].ms + 1, CASES[i].ms + 1000);
         assert_int_equal(hold()->n_forced, CASES[i].n_forced);
+        end();
+    }
+}
+
+static void
+after_a_notice_no_gateway_holds_the_others_for_two_seconds(void **state)
+{
+    static const uint8_t MOODS[] = {MOOD_BUSY, MOOD_SILENT};
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(MOODS); i++) {
+        is_notice_taken = true;
+        begin(ON_BUSY_GO, MOODS[i]);
+        lab_request_declare(&lab, 0, 1);
+        lab_run(&lab, PAUSE_MS - 500);
+        assert_int_equal(lab.nodes[0].core.rule, RULE_AWAITS_CALM);
+        assert_int_equal(lab.sim->poolers[0].until, 0);
+        assert_true(lab_run_until_healthy(&lab, 1, 20000));
+        assert_in_range(hold()->last_ms, 1, 2000);
+        assert_int_equal(hold()->n_forced, 1);
+        end();
+    }
+}
+
+static void
+work_that_is_called_off_after_a_notice_holds_nobody(void **state)
+{
+    (void)state;
+    is_notice_taken = true;
+    begin(ON_BUSY_CALL_OFF, MOOD_BUSY);
+    lab_request(&lab, 0, REQUEST_RESTART);
+    lab_run(&lab, PAUSE_MS + 1000);
+    assert_int_equal(lab.nodes[0].last_reply_rc, HA_EREFUSED);
+    assert_int_equal(hold()->n_begun, 0);
+    assert_int_equal(hold()->id, 0);
+    end();
+}
+
+static void
+a_primary_that_stops_hands_over_to_an_updated_member(void **state)
+{
+    (void)state;
+    for (unsigned updated = 1; updated < 3; updated++) {
+        begin_with(&(struct core_config){.pause_ms = PAUSE_MS}, FAILOVER_AUTO, MOOD_PROMPT);
+        lab_stop(&lab, updated);
+        lab_run(&lab, 2000);
+        lab_power_on(&lab, updated);
+        assert_true(lab_run_until_healthy(&lab, 0, 20000));
+        lab_run(&lab, 1000);
+        lab_stop(&lab, 0);
+        lab_run(&lab, 8000);
+        assert_int_equal(lab_primary(&lab), updated);
         end();
     }
 }
@@ -252,6 +307,9 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_switchover_waits_as_long_as_it_is_of_use),
+        cmocka_unit_test(after_a_notice_no_gateway_holds_the_others_for_two_seconds),
+        cmocka_unit_test(work_that_is_called_off_after_a_notice_holds_nobody),
+        cmocka_unit_test(a_primary_that_stops_hands_over_to_an_updated_member),
         cmocka_unit_test(a_call_off_releases_and_is_tried_again),
         cmocka_unit_test(a_switchover_that_is_withdrawn_releases_at_once),
         cmocka_unit_test(a_restart_follows_the_policy),
