@@ -209,6 +209,20 @@ def a_stopping_gateway_ends_sessions_between_their_transactions(run, lab):
 
 
 @only_full
+def a_gateway_ends_while_pgpool_replaces_the_children_of_its_last_sessions(run):
+    """About one stop in three meets a fork."""
+    lab = own(run, nodes=1, pgpool_env={"PGPOOL_DRAIN_MS": "300"})
+    gateway = lab.gateways[0]
+    for _ in range(10):
+        idle = [session(lab, gateway) for _ in range(20)]
+        gateway.agent.kill(signal.SIGTERM)
+        check({farewell(one) for one in idle} == {SHUTDOWN}, "sessions end otherwise")
+        labs.wait_for("the gateway to end", lambda: not gateway.agent.alive(), 10)
+        gateway.start()
+        gateway.wait_right()
+
+
+@only_full
 def a_transaction_that_stays_open_is_ended_or_calls_the_work_off(run):
     lab = own(run, failover="auto", env={"HA_PAUSE_MS": "3000"})
     old, gateway = settle(lab), lab.gateways[0]

@@ -24,14 +24,17 @@
 
 #define DRAIN_LOOK_MS 100
 #define REPAIR_MS 1000
+#define STRAGGLERS_MS 300
+#define KILL_MS 4000
 #define DISMISS_MS 5000 /* after PGPOOL_DRAIN_MS, for running transactions */
 /* Without a read port no client is refused: hapool opens the port again, at its next look. */
 #define REOPEN_MS 2000
 
 /* Between the signal to stop and Pgpool's end. */
 static struct {
-    pid_t pooler;  /* 0 = it has been signalled */
-    int64_t until; /* 0 = no stop was asked for */
+    pid_t pooler;
+    int64_t until;        /* 0 = no stop was asked for */
+    int64_t signalled_at; /* 0 = not yet */
 } draining;
 
 static pid_t started;
@@ -196,6 +199,19 @@ count_clients(uint16_t port)
     return count_in("/proc/net/tcp", port) + count_in("/proc/net/tcp6", port);
 }
 
+/* Pgpool waits for all its children, but does not signal one that it is forking at that moment, as
+ * it does for each session that has just ended. */
+static void
+end_stragglers(void)
+{
+    const int64_t for_ms = clock_ms() - draining.signalled_at;
+
+    if (for_ms >= STRAGGLERS_MS) {
+        read_port_signal_all(for_ms < KILL_MS ? SIGINT : SIGKILL);
+        (void)kill(-draining.pooler, for_ms < KILL_MS ? SIGINT : SIGKILL);
+    }
+}
+
 /* Clients have PGPOOL_DRAIN_MS to leave, and then their sessions end as in a hold. Pgpool's own
  * smart shutdown has no limit, and cannot be made a fast one later. */
 static void
@@ -207,10 +223,12 @@ drain(const struct hapool_config *config, bool has_sessions)
                              ? has_sessions
                              : count_clients(config->port) + count_clients(config->port_read) > 0;
 
-    if (draining.pooler != 0 && (!is_used || overdue_ms >= (config->can_hold ? DISMISS_MS : 0))) {
+    if (draining.signalled_at != 0) {
+        end_stragglers();
+    } else if (!is_used || overdue_ms >= (config->can_hold ? DISMISS_MS : 0)) {
         read_port_signal(SIGINT);
         (void)kill(draining.pooler, SIGINT);
-        draining.pooler = 0;
+        draining.signalled_at = clock_ms();
     } else if (overdue_ms >= 0) {
         admission_stop(&hold.usual);
         admission_stop(&hold.read);

@@ -52,6 +52,7 @@ pid_t pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, st
 /* read_port.c: starts the Pgpool of the read port, if there is such a port and none runs. */
 void read_port_keep_running(const struct hapool_config *config);
 void read_port_signal(int number);
+void read_port_signal_all(int number); /* its children too */
 
 /* read_port.c: chooses the servers of the read port, and ends the sessions on those that are
  * gone. */

@@ -28,6 +28,14 @@ read_port_signal(int number)
     }
 }
 
+void
+read_port_signal_all(int number)
+{
+    if (reader.pid > 0) {
+        (void)kill(-reader.pid, number);
+    }
+}
+
 /* The end of the read port's Pgpool must not cost the writers their sessions. */
 void
 read_port_keep_running(const struct hapool_config *config)
