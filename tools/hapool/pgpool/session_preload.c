@@ -194,7 +194,6 @@ roll_back(void)
 static _Noreturn void
 dismiss(void)
 {
-    admission_leave();
     frontend_fail("57P01", "terminating connection due to administrator command");
 }
 
