@@ -73,6 +73,12 @@ admission_bell(void)
     return bell;
 }
 
+bool
+admission_is_closed(void)
+{
+    return page->is_closed;
+}
+
 int64_t
 admission_held_until(void)
 {

@@ -214,6 +214,18 @@ take_session(void)
     return false;
 }
 
+/* A Pgpool without a server drops its client before the startup packet, and gives no reason. */
+static void
+await_server(void)
+{
+    const char *refusal = admission_await(queue.came_at);
+
+    admission_leave();
+    if (refusal != NULL) {
+        refuse_and_exit("57P03", refusal);
+    }
+}
+
 bool
 full_admit(int fd, enum listener kind)
 {
@@ -228,6 +240,9 @@ full_admit(int fd, enum listener kind)
 
         if (opening == OPENING_CANCEL || opening == OPENING_DONE) {
             return opening == OPENING_CANCEL;
+        }
+        if (kind == LISTENER_TCP && admission_is_closed()) {
+            await_server();
         }
         if (opening == OPENING_TLS) {
             (void)take(LIMIT_SESSIONS, false); /* a later client must not overtake this one */

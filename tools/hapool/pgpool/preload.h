@@ -88,6 +88,7 @@ pid_t reaper_wait(int *stat_loc, int options, struct rusage *usage);
  * the backlog for so many ms, or until the bell is readable; then the question is asked again. */
 int admission_backlog_ms(int64_t came_at);
 int admission_bell(void);
+bool admission_is_closed(void);
 int64_t admission_held_until(void);
 
 /* admission_preload.c: a TCP client's session, in this order. admission_await() waits until the
