@@ -21,6 +21,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import NoReturn
 
+import applications
 import builds
 import debian13
 import enclosure
@@ -133,6 +134,8 @@ def run_on_debian_13(args: argparse.Namespace, tests: Sequence[str], env: dict[s
     print(f"{len(tests)} more in a Debian 13, with the versions of the default image", flush=True)
     try:
         debian13.prepare(group_of_packages(args))
+        if any("cases_unnoticed" in test for test in tests):
+            applications.fetch(debian13.SYSTEM)
     except subprocess.CalledProcessError:
         raise builds.BuildError("the Debian 13 could not be prepared, for the reason above; "
                                 "--bookworm does without it") from None
