@@ -90,6 +90,7 @@ unit_tests = {
   'hactl/hactl_versions': [hactl_dep, net_dep, threads, golden_dep],
   'hactl/move_plan': [hactl_dep],
   'hactl/older_codes': [hactl_dep],
+  'hactl/polling': [hactl_dep],
   'hactl/successor': [api_dep, hactl_dep],
   'hapool/conversation': [declare_dependency(sources: [pgpool_pure_sources, '../lib/chance.c'])],
   'hapool/hapool': [hapool_dep, jansson],

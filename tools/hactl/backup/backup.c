@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tools/hactl/common/change.h"
+#include "tools/hactl/common/polling.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/output/plain.h"
 #include "tools/hactl/output/progress.h"
@@ -48,6 +49,7 @@ wait_for_end(struct change *ch, int64_t number)
     const struct context *c = ch->context;
     char shown[sizeof ch->text] = "";
     int64_t heard_ms = client_now_ms();
+    const struct polling polling = {.change = ch, .every_ms = LOOK_AGAIN_MS, .is_open_ended = true};
 
     for (;;) {
         char progress[PROGRESS_TEXT_MAX];
@@ -75,11 +77,11 @@ wait_for_end(struct change *ch, int64_t number)
             change_note(ch, "no agent reports on backups any more");
             return NULL;
         }
-        if (c->options.timeout_ms != 0 && client_now_ms() >= ch->until_ms) {
+        if (!polling_has_time(&polling)) {
             return NULL;
         }
         progress_show(c->err, progress);
-        client_sleep_ms(LOOK_AGAIN_MS);
+        (void)polling_again(&polling);
     }
 }
 

@@ -2,6 +2,7 @@
  * hactl pause and hactl resume.
  */
 #include "tools/hactl/common/change.h"
+#include "tools/hactl/common/polling.h"
 #include "tools/hactl/verbs.h"
 
 #define LOOK_AGAIN_MS 50
@@ -10,25 +11,24 @@
 static enum exit_status
 wait_for_pause(struct change *ch, bool is_paused)
 {
-    for (;;) {
-        struct answers answers;
-        size_t n_behind = 0;
+    struct polling polling = {.change = ch, .every_ms = LOOK_AGAIN_MS};
+    size_t n_behind;
 
-        client_ask_all(&ch->context->agents, "/hawser/status", &answers);
-        for (size_t i = 0; i < answers.n; i++) {
-            const struct answer *a = &answers.at[i];
+    do {
+        const struct answers *answers = polling_ask_all(&polling, "/hawser/status");
+
+        n_behind = 0;
+        for (size_t i = 0; i < answers->n; i++) {
+            const struct answer *a = &answers->at[i];
 
             if (a->status == 200 && picture_bool(a->json, "is_paused") != is_paused) {
                 change_note(ch, "%s has not applied it", a->url);
                 n_behind++;
             }
         }
-        answers_free(&answers);
-        if (n_behind == 0 || client_now_ms() >= ch->until_ms) {
-            return n_behind == 0 ? EXIT_YES : EXIT_NO;
-        }
-        client_sleep_ms(LOOK_AGAIN_MS);
-    }
+    } while (n_behind > 0 && polling_again(&polling));
+    polling_end(&polling);
+    return n_behind == 0 ? EXIT_YES : EXIT_NO;
 }
 
 static enum exit_status

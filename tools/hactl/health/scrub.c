@@ -3,6 +3,7 @@
  */
 #include <string.h>
 
+#include "tools/hactl/common/polling.h"
 #include "tools/hactl/common/selection.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/output/plain.h"
@@ -170,29 +171,26 @@ static enum exit_status
 wait_and_show(struct change *ch, const struct selection *members)
 {
     const struct context *c = ch->context;
+    struct polling polling = {.change = ch, .every_ms = LOOK_AGAIN_MS, .is_open_ended = true};
 
-    for (;;) {
-        struct answers answers;
-
-        client_sleep_ms(LOOK_AGAIN_MS);
-        const json_t *best = change_look(ch, &answers, false);
+    client_sleep_ms(LOOK_AGAIN_MS);
+    do {
+        const json_t *best = polling_look(&polling, ch);
 
         if (best == NULL) {
             return change_report(ch, EXIT_UNREACHABLE, "");
         }
-        const bool is_over = !is_any_busy(c, &answers, members);
-        const enum exit_status status =
-            is_over ? show(c, widest_picture(&answers, best), members) : EXIT_NO;
+        if (!is_any_busy(c, &polling.answers, members)) {
+            const enum exit_status status =
+                show(c, widest_picture(&polling.answers, best), members);
 
-        answers_free(&answers);
-        if (is_over) {
+            polling_end(&polling);
             return status;
         }
-        if (c->options.timeout_ms != 0 && client_now_ms() >= ch->until_ms) {
-            progress_show(c->err, "");
-            return change_fail(ch, EXIT_NO, "the scrub goes on; hactl scrub shows how far it is");
-        }
-    }
+    } while (polling_again(&polling));
+    polling_end(&polling);
+    progress_show(c->err, "");
+    return change_fail(ch, EXIT_NO, "the scrub goes on; hactl scrub shows how far it is");
 }
 
 static enum exit_status

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tools/hactl/common/change.h"
+#include "tools/hactl/common/polling.h"
 #include "tools/hactl/import/check.h"
 #include "tools/hactl/site/site.h"
 
@@ -147,6 +148,7 @@ static enum exit_status
 promote(struct cutover *o)
 {
     struct change *ch = &o->change;
+    const struct polling polling = {.change = ch, .every_ms = AGAIN_MS};
 
     for (;;) {
         const struct source_server *end = prove(o);
@@ -164,10 +166,9 @@ promote(struct cutover *o)
             json_decref(body);
         }
         if ((end != NULL ? ch->http_status != 503 : !ch->context->options.is_waiting) ||
-            client_now_ms() >= ch->until_ms) {
+            !polling_again(&polling)) {
             return status;
         }
-        client_sleep_ms(AGAIN_MS);
     }
 }
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/core/io/rules.h"
+#include "tools/hactl/common/polling.h"
 #include "tools/hactl/output/progress.h"
 #include "tools/hactl/verbs.h"
 
@@ -109,17 +110,18 @@ wait_for_copy(struct change *ch, const struct selected *member, const char *star
     const struct context *c = ch->context;
     char told[sizeof ch->text] = "";
     char progress[PROGRESS_TEXT_MAX];
+    const struct polling polling = {.change = ch, .every_ms = LOOK_AGAIN_MS, .is_open_ended = true};
     enum exit_status status;
 
     while ((status = judge_copy(ch, member, started_before, progress)) == EXIT_NO &&
-           (c->options.timeout_ms == 0 || client_now_ms() < ch->until_ms)) {
+           polling_has_time(&polling)) {
         if (strcmp(told, ch->text) != 0) {
             progress_show(c->err, "");
             (void)fprintf(c->err, "%s\n", ch->text);
             memcpy(told, ch->text, sizeof told);
         }
         progress_show(c->err, progress);
-        client_sleep_ms(LOOK_AGAIN_MS);
+        (void)polling_again(&polling);
     }
     progress_show(c->err, "");
     return status == EXIT_REFUSED ? EXIT_NO : status; /* the agent goes on trying */

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "agent/core/io/rules.h"
+#include "tools/hactl/common/polling.h"
 #include "tools/hactl/common/risk.h"
 #include "tools/hactl/maintenance/node.h"
 #include "tools/hactl/maintenance/schedule.h"
@@ -114,27 +115,25 @@ judge(struct rolling *r, const json_t *picture)
 static enum exit_status
 wait_for_rest(struct rolling *r)
 {
+    struct polling polling = {.change = &r->ch, .every_ms = LOOK_AGAIN_MS};
+    enum exit_status status;
+
     r->ch.until_ms = client_now_ms() + r->step_ms;
-    for (;;) {
-        struct answers answers;
-        const json_t *best = change_look(&r->ch, &answers, false);
-        enum exit_status status;
+    do {
+        const json_t *best = polling_look(&polling, &r->ch);
 
         if (best == NULL) {
             return EXIT_UNREACHABLE;
         }
         json_decref(r->picture);
         r->picture = json_deep_copy(best);
-        answers_free(&answers);
         if (picture_int(r->picture, "document_version") > r->version) {
             r->version = picture_int(r->picture, "document_version");
         }
         status = judge(r, r->picture);
-        if (status != EXIT_NO || client_now_ms() >= r->ch.until_ms) {
-            return status;
-        }
-        client_sleep_ms(LOOK_AGAIN_MS);
-    }
+    } while (status == EXIT_NO && polling_again(&polling));
+    polling_end(&polling);
+    return status;
 }
 
 /* A standby may start with lower values once it has replayed that the primary has them. */
@@ -143,13 +142,14 @@ wait_for_replay(struct rolling *r, const char *address)
 {
     const json_t *primary = picture_member(r->picture, picture_head(r->picture));
     const uint64_t lsn = picture_lsn_bytes(picture_text(primary, "lsn"));
-    const int64_t until_ms = client_now_ms() + REPLAY_MS;
+    const struct polling polling = {
+        .change = &r->ch, .every_ms = LOOK_AGAIN_MS, .until_ms = client_now_ms() + REPLAY_MS};
     enum exit_status status = EXIT_YES;
 
-    while (status == EXIT_YES && client_now_ms() < until_ms &&
+    while (status == EXIT_YES &&
            picture_lsn_bytes(picture_text(picture_member(r->picture, address), "replay_lsn")) <
-               lsn) {
-        client_sleep_ms(LOOK_AGAIN_MS);
+               lsn &&
+           polling_again(&polling)) {
         status = wait_for_rest(r);
     }
     return status;
@@ -163,26 +163,27 @@ static enum exit_status
 restart_spoken_to(struct rolling *r, const char *address)
 {
     const int64_t begun_ms = client_now_ms();
+    struct polling polling = {
+        .change = &r->ch, .every_ms = LOOK_AGAIN_MS, .until_ms = begun_ms + BUSY_MS};
     enum exit_status status;
 
     r->ch.until_ms = begun_ms + r->step_ms;
-    while ((status = change_post(&r->ch, "/hawser/restart", NULL)) == EXIT_REFUSED &&
-           client_now_ms() - begun_ms < BUSY_MS) {
-        client_sleep_ms(LOOK_AGAIN_MS);
-    }
+    do {
+        status = change_post(&r->ch, "/hawser/restart", NULL);
+    } while (status == EXIT_REFUSED && polling_again(&polling));
     if (status != EXIT_UNREACHABLE) {
         return status == EXIT_YES ? wait_for_rest(r) : status;
     }
+    polling.until_ms = begun_ms + r->step_ms;
     while ((status = wait_for_rest(r)) == EXIT_YES &&
            pending_of(picture_member(r->picture, address))[0] != 0) {
-        if (client_now_ms() - begun_ms >= r->step_ms) {
+        if (!polling_again(&polling)) {
             (void)snprintf(r->ch.text,
                            sizeof r->ch.text,
                            "%.60s has not restarted yet; see hactl status, and run this again",
                            address);
             return EXIT_NO;
         }
-        client_sleep_ms(LOOK_AGAIN_MS);
     }
     return status;
 }

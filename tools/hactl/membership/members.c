@@ -5,6 +5,7 @@
 
 #include "base/level.h"
 #include "base/system/address.h"
+#include "tools/hactl/common/polling.h"
 #include "tools/hactl/membership/members_loss.h"
 #include "tools/hactl/membership/members_wait.h"
 
@@ -426,16 +427,20 @@ post_list(struct change *ch, const json_t *list)
     const bool is_new = declared_kind(best, primary) != VOTER || !picture_member(best, primary);
 
     answers_free(&answers);
-    while (is_able && (status = change_post(ch, PATH, list)) == EXIT_UNREACHABLE && o->is_waiting &&
-           client_now_ms() < ch->until_ms) {
-        client_sleep_ms(LOOK_AGAIN_MS);
+    if (!is_able) {
+        return EXIT_YES;
     }
+    const struct polling polling = {.change = ch, .every_ms = LOOK_AGAIN_MS};
+
+    do {
+        status = change_post(ch, PATH, list);
+    } while (status == EXIT_UNREACHABLE && o->is_waiting && polling_again(&polling));
     /* Only a member can be declared the primary. */
     if (status == EXIT_YES && o->is_waiting && is_new &&
         strcmp(primary, picture_text(list, "primary")) == 0) {
         return members_wait_admitted(ch, primary);
     }
-    return is_able ? status : EXIT_YES;
+    return status;
 }
 
 enum exit_status

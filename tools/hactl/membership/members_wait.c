@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "tools/hactl/common/polling.h"
 #include "tools/hactl/output/progress.h"
 
 #define LOOK_AGAIN_MS 300
@@ -12,16 +13,17 @@ bool
 members_wait_for_leader(const struct change *ch)
 {
     const int64_t until_ms = client_now_ms() + ELECTION_MS;
+    struct polling polling = {.change = ch,
+                              .every_ms = LOOK_AGAIN_MS,
+                              .until_ms = until_ms < ch->until_ms ? until_ms : ch->until_ms};
     bool has_leader = picture_text(ch->context->last_seen, "raft.leader")[0] != 0;
 
-    while (!has_leader && client_now_ms() < until_ms && client_now_ms() < ch->until_ms) {
-        struct answers answers;
+    while (!has_leader && polling_again(&polling)) {
+        const json_t *best = picture_best(polling_ask_all(&polling, "/hawser/status"));
 
-        client_sleep_ms(LOOK_AGAIN_MS);
-        client_ask_all(&ch->context->agents, "/hawser/status", &answers);
-        has_leader = picture_text(picture_best(&answers), "raft.leader")[0] != 0;
-        answers_free(&answers);
+        has_leader = picture_text(best, "raft.leader")[0] != 0;
     }
+    polling_end(&polling);
     return has_leader;
 }
 
@@ -115,12 +117,10 @@ members_wait(struct change *ch, const char *comes, bool as_reader, const char *g
     const int64_t patience_ms = ch->until_ms - ch->begun_ms;
     int64_t told_ms = client_now_ms();
     char told[sizeof ch->text] = "";
+    struct polling polling = {.change = ch, .every_ms = LOOK_AGAIN_MS};
 
-    for (;;) {
-        struct answers answers;
-
-        client_ask_all(&c->agents, "/hawser/status", &answers);
-        const json_t *best = picture_best(&answers);
+    do {
+        const json_t *best = picture_best(polling_ask_all(&polling, "/hawser/status"));
         const bool is_open = note_cluster(ch, best) ||
                              (comes[0] != 0 && note_coming(ch, best, comes, as_reader)) ||
                              (goes[0] != 0 && note_going(ch, best, goes)) ||
@@ -129,8 +129,8 @@ members_wait(struct change *ch, const char *comes, bool as_reader, const char *g
         const bool is_at_work =
             picture_bool(m, "is_streaming") || picture_int(m, "clone_percent") > 0;
 
-        answers_free(&answers);
         if (!is_open) {
+            polling_end(&polling);
             return EXIT_YES;
         }
         if (strcmp(told, ch->text) != 0 && client_now_ms() - told_ms >= TELL_EVERY_MS) {
@@ -141,11 +141,9 @@ members_wait(struct change *ch, const char *comes, bool as_reader, const char *g
                 ch->until_ms = told_ms + patience_ms;
             }
         }
-        if (client_now_ms() >= ch->until_ms) {
-            memcpy(told, ch->text, sizeof told);
-            change_note(ch, "%s; the change goes on, unless you type: hactl members cancel", told);
-            return EXIT_NO;
-        }
-        client_sleep_ms(LOOK_AGAIN_MS);
-    }
+    } while (polling_again(&polling));
+    polling_end(&polling);
+    memcpy(told, ch->text, sizeof told);
+    change_note(ch, "%s; the change goes on, unless you type: hactl members cancel", told);
+    return EXIT_NO;
 }

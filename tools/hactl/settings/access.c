@@ -6,6 +6,7 @@
 
 #include "store/document/document.h"
 #include "tools/hactl/common/editor.h"
+#include "tools/hactl/common/polling.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/settings/document.h"
 #include "tools/hactl/settings/document_faults.h"
@@ -36,24 +37,19 @@ find_late(const struct answers *answers, int64_t version)
 static enum exit_status
 await_nodes(const struct change *ch, int64_t version)
 {
-    struct answers answers;
+    struct polling polling = {.change = ch, .every_ms = LOOK_AGAIN_MS};
     const char *late;
 
-    for (;;) {
-        client_ask_all(&ch->context->agents, "/hawser/status", &answers);
-        late = find_late(&answers, version);
-        if (late == NULL || client_now_ms() >= ch->until_ms) {
-            break;
-        }
-        answers_free(&answers);
-        client_sleep_ms(LOOK_AGAIN_MS);
-    }
-    const bool is_done = render_access_problems(&answers, ch->context->err) == 0 && late == NULL;
+    do {
+        late = find_late(polling_ask_all(&polling, "/hawser/status"), version);
+    } while (late != NULL && polling_again(&polling));
+    const bool is_done =
+        render_access_problems(&polling.answers, ch->context->err) == 0 && late == NULL;
 
     if (late != NULL) {
         (void)fprintf(ch->context->err, "hactl: %s does not have the new lines yet\n", late);
     }
-    answers_free(&answers);
+    polling_end(&polling);
     return is_done ? EXIT_YES : EXIT_NO;
 }
 

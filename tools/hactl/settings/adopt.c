@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "tools/hactl/common/polling.h"
 #include "tools/hactl/settings/document.h"
 
 #define PAGE "/hawser/settings/node"
@@ -193,15 +194,15 @@ tell_nodes(struct change *ch, const char *scope, int64_t version, bool *has_all_
 static enum exit_status
 remove_from_nodes(struct change *ch, const char *scope, int64_t version)
 {
+    const struct polling polling = {.change = ch, .every_ms = LOOK_AGAIN_MS};
     bool has_all_read = false;
     bool were_all_told = false;
 
     while (!tell_nodes(ch, scope, version, &has_all_read)) {
-        if (were_all_told || client_now_ms() >= ch->until_ms) {
+        if (were_all_told || !polling_again(&polling)) {
             return change_report(ch, EXIT_NO, "");
         }
         were_all_told = has_all_read;
-        client_sleep_ms(LOOK_AGAIN_MS);
     }
     return EXIT_YES;
 }

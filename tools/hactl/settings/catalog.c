@@ -7,6 +7,7 @@
 
 #include "base/memory.h"
 #include "tools/hactl/common/picture.h"
+#include "tools/hactl/common/polling.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/settings/document.h"
 #include "tools/hactl/settings/document_text.h"
@@ -22,19 +23,15 @@
 static json_t *
 await_primary(const struct change *ch, int64_t version, int64_t until_ms)
 {
-    for (;;) {
-        struct answers answers;
+    struct polling polling = {.change = ch, .every_ms = LOOK_AGAIN_MS, .until_ms = until_ms};
+    json_t *agent;
 
-        client_ask_all(&ch->context->agents, "/hawser/status", &answers);
-        json_t *agent = picture_primary_agent(&answers);
-
+    do {
+        agent = picture_primary_agent(polling_ask_all(&polling, "/hawser/status"));
         agent = picture_int(agent, "catalog_version") >= version ? json_incref(agent) : NULL;
-        answers_free(&answers);
-        if (agent != NULL || client_now_ms() >= until_ms) {
-            return agent;
-        }
-        client_sleep_ms(LOOK_AGAIN_MS);
-    }
+    } while (agent == NULL && polling_again(&polling));
+    polling_end(&polling);
+    return agent;
 }
 
 static const char *

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tools/hactl/common/picture.h"
+#include "tools/hactl/common/polling.h"
 
 #define WAIT_MS 10000
 #define LOOK_AGAIN_MS 50
@@ -35,7 +36,8 @@ settings_restart_tell(const struct change *ch, const json_t *answer)
 {
     const struct context *c = ch->context;
     const json_t *diff = json_object_get(answer, "diff");
-    const int64_t until_ms = client_now_ms() + WAIT_MS;
+    struct polling polling = {
+        .change = ch, .every_ms = LOOK_AGAIN_MS, .until_ms = client_now_ms() + WAIT_MS};
     FILE *to = c->options.is_json ? c->err : c->out;
     json_t *names = json_object();
     const char *name;
@@ -49,15 +51,12 @@ settings_restart_tell(const struct change *ch, const json_t *answer)
         }
     }
     (void)fflush(c->out);
-    for (bool is_known = json_object_size(names) == 0; !is_known;) {
-        struct answers pages;
+    for (bool is_known = json_object_size(names) == 0; !is_known && polling_again(&polling);) {
+        const struct answers *pages = polling_ask_all(&polling, "/hawser/settings/node");
 
-        client_sleep_ms(LOOK_AGAIN_MS);
-        client_ask_all(&c->agents, "/hawser/settings/node", &pages);
-        is_known = mark_pending(&pages, picture_int(answer, "version"), names) ||
-                   client_now_ms() >= until_ms;
-        answers_free(&pages);
+        is_known = mark_pending(pages, picture_int(answer, "version"), names);
     }
+    polling_end(&polling);
     json_object_foreach(names, name, is_pending)
     {
         if (json_is_true(is_pending)) {

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/hactl/common/polling.h"
 #include "tools/hactl/status/advice.h"
 #include "tools/hactl/verbs.h"
 
@@ -50,16 +51,6 @@ site_print(const struct answers *answers, const json_t *best, FILE *to)
                       picture_text(best, "site.last_lsn"));
     }
     (void)fputc('\n', to);
-}
-
-static bool
-waits_on(const struct change *ch)
-{
-    if (client_now_ms() >= ch->until_ms) {
-        return false;
-    }
-    client_sleep_ms(AGAIN_MS);
-    return true;
 }
 
 /* ---- demote-cluster ---- */
@@ -112,21 +103,21 @@ warn_of_archive(const struct answers *answers, FILE *to)
 static enum exit_status
 wait_demoted(struct change *ch, int64_t changes, char done[SITE_DONE_MAX])
 {
+    struct polling polling = {.change = ch, .every_ms = AGAIN_MS};
     bool is_done = false;
 
     do {
-        struct answers answers;
-        const json_t *best = change_look(ch, &answers, false);
+        const json_t *best = polling_look(&polling, ch);
 
         if (best != NULL) {
             is_done = is_demoted(best, changes, done);
             if (is_done) {
-                warn_of_archive(&answers, ch->context->err);
+                warn_of_archive(&polling.answers, ch->context->err);
             }
-            picture_reason(&answers, best, ch->text, sizeof ch->text);
-            answers_free(&answers);
+            picture_reason(&polling.answers, best, ch->text, sizeof ch->text);
         }
-    } while (!is_done && waits_on(ch));
+    } while (!is_done && polling_again(&polling));
+    polling_end(&polling);
     if (is_done && ch->context->options.is_forced) {
         (void)snprintf(done,
                        SITE_DONE_MAX,
@@ -159,10 +150,11 @@ verb_demote_cluster(struct context *c)
         return EXIT_NO;
     }
     json_t *body = json_pack("{s:b}", "force", c->options.is_forced);
+    const struct polling polling = {.change = &ch, .every_ms = AGAIN_MS};
 
     do {
         status = change_post(&ch, "/hawser/demote-cluster", body);
-    } while (ch.http_status == 503 && waits_on(&ch));
+    } while (ch.http_status == 503 && polling_again(&polling));
     json_decref(body);
     return change_report(&ch, status == EXIT_YES ? wait_demoted(&ch, changes, done) : status, done);
 }
@@ -235,11 +227,12 @@ site_post_promotion(struct change *ch, const json_t *body)
 static enum exit_status
 ask_to_promote(struct change *ch, json_t *take_body)
 {
+    const struct polling polling = {.change = ch, .every_ms = AGAIN_MS};
     enum exit_status status;
 
     do {
         status = site_post_promotion(ch, take_body);
-    } while (ch->http_status == 503 && waits_on(ch));
+    } while (ch->http_status == 503 && polling_again(&polling));
     json_decref(take_body);
     return status;
 }
@@ -247,9 +240,10 @@ ask_to_promote(struct change *ch, json_t *take_body)
 enum exit_status
 site_wait_promoted(struct change *ch, uint64_t last_lsn, const char *loss, char done[SITE_DONE_MAX])
 {
+    struct polling polling = {.change = ch, .every_ms = AGAIN_MS};
+
     do {
-        struct answers answers;
-        const json_t *best = change_look(ch, &answers, false);
+        const json_t *best = polling_look(&polling, ch);
 
         if (best != NULL && picture_leader(best)[0] != 0 && picture_bool(best, "reign.is_opened")) {
             const uint64_t fork_lsn = picture_lsn_bytes(picture_text(best, "reign.fork_lsn"));
@@ -260,7 +254,7 @@ site_wait_promoted(struct change *ch, uint64_t last_lsn, const char *loss, char 
                             "WAL; keep the source, which has those commits",
                             picture_leader(best),
                             (unsigned long long)(last_lsn + 1 - fork_lsn));
-                answers_free(&answers);
+                polling_end(&polling);
                 return EXIT_NO;
             }
             (void)snprintf(done,
@@ -270,10 +264,10 @@ site_wait_promoted(struct change *ch, uint64_t last_lsn, const char *loss, char 
                            loss);
         }
         if (best != NULL) {
-            picture_reason(&answers, best, ch->text, sizeof ch->text);
-            answers_free(&answers);
+            picture_reason(&polling.answers, best, ch->text, sizeof ch->text);
         }
-    } while (done[0] == 0 && waits_on(ch));
+    } while (done[0] == 0 && polling_again(&polling));
+    polling_end(&polling);
     return done[0] != 0 ? EXIT_YES : EXIT_NO;
 }
 
