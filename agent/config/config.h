@@ -15,6 +15,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "agent/config/pg_variables.h"
 #include "agent/config/variable.h"
 #include "agent/core/backup/backup_plan.h"
 #include "agent/core/core.h"
@@ -87,6 +88,7 @@ struct config {
     struct secrets secrets;
 
     /* For postgres_open(); a witness has none of it. */
+    struct pg_variables postgres;
     char pg_bin[CONFIG_PATH_MAX]; /* "" = to be found */
     char pgdata[CONFIG_PATH_MAX];
     char initdb_scripts[CONFIG_PATH_MAX]; /* "" when there is no such directory */
@@ -96,10 +98,8 @@ struct config {
     char client_networks[CONFIG_TEXT_MAX]; /* CIDRs with a comma between; "" = all */
     char hba_file[CONFIG_PATH_MAX];        /* "" = none */
     char ident_file[CONFIG_PATH_MAX];
-    char role_secrets_dir[CONFIG_PATH_MAX];
     char server_env[CONFIG_TEXT_MAX]; /* base/names.h */
     uint8_t postgres_log;             /* enum postgres_log */
-    bool is_local_trusted;
     char superuser[CONFIG_USER_MAX];
     char database[CONFIG_USER_MAX];
     char replication_user[CONFIG_USER_MAX];
@@ -110,13 +110,8 @@ struct config {
     uid_t uid;                             /* to run PostgreSQL as; never 0 for a database member */
     gid_t gid;
     uint16_t port_database;
-    uint64_t clone_rate;                             /* bytes a second; 0 = any */
-    uint8_t diverged;                                /* enum pg_diverged_mode */
-    uint64_t diverged_max;                           /* bytes */
-    unsigned keep_old;                               /* data directories that were replaced */
     char other_site[HA_MEMBERS_MAX][HA_ADDRESS_MAX]; /* STANDBY_OF or HA_OTHER_SITE */
     size_t n_other_site;
-    uint16_t source_port;   /* 0 = port_database */
     uint8_t source_sslmode; /* see config_source_sslmode() */
     struct config_backup backup;
 

@@ -3,10 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/config/config_internal.h"
 #include "base/reason.h"
 #include "base/require.h"
 
-/* What has become valid since level 5, the first that a release with the document had.
+/* What has become valid since level 5, the first that a release with the document had. A variable
+ * that is new as a whole has its level in variables.def.
  * hawser.give_up_slots has no row: earlier releases ignore it, and a server that a slot has stopped
  * cannot wait for a level. */
 static const struct {
@@ -15,23 +17,18 @@ static const struct {
     uint8_t section;
     uint8_t level;
 } ADDED[] = {
-    {"HA_DIVERGED", NULL, DOCUMENT_AGENT, 6},
-    {"HA_DIVERGED_MAX", NULL, DOCUMENT_AGENT, 6},
-    {"HA_STANDBY_READS", NULL, DOCUMENT_AGENT, 6},
-    {"HA_STANDBY_READS_WAIT_MS", NULL, DOCUMENT_AGENT, 6},
     {"wal_receiver_timeout", NULL, DOCUMENT_POSTGRES, 6},
     {"HA_DIVERGED", "auto", DOCUMENT_AGENT, 7},
-    {"HA_SHORT_LEASE_MS", NULL, DOCUMENT_AGENT, 7},
     {"hawser.machine_percent", NULL, DOCUMENT_POSTGRES, 7},
     {"hawser.sizing", NULL, DOCUMENT_POSTGRES, 7},
-    {"HA_HEAL", NULL, DOCUMENT_AGENT, 8},
-    {"HA_SCRUB_EVERY", NULL, DOCUMENT_AGENT, 8},
 };
 
 static uint8_t
 level_needed(const struct document_entry *entry)
 {
-    uint8_t level = 0;
+    const struct config_variable *variable =
+        variable_find(CONFIG_VARIABLES, entry->name, strlen(entry->name));
+    uint8_t level = entry->section == DOCUMENT_AGENT && variable != NULL ? variable->level : 0;
 
     for (size_t i = 0; i < HA_COUNT_OF(ADDED); i++) {
         const bool is_meant = ADDED[i].section == entry->section &&

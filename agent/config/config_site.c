@@ -40,7 +40,7 @@ config_read_site(struct config *out, struct err *err)
                        "them, or HA_OTHER_SITE with STANDBY_OF=archive");
     }
     if (!has_addresses) { /* left over from an import, they must not weaken a second site */
-        out->source_port = 0;
+        out->postgres.source_port = 0;
         out->source_sslmode = 0;
     }
     if (!has_addresses && !has_other) {

@@ -77,6 +77,7 @@ struct config_variable {
     bool may_be_file;    /* NAME_FILE is read as well, as in the official image */
     bool is_of_database; /* a witness does not judge it */
     uint8_t live;        /* enum config_live */
+    uint8_t level;       /* the cluster's level from which it may be declared; 0 = any */
     struct variable_field field;
     config_read_fn then;
     config_read_fn by;

@@ -237,7 +237,6 @@ copy_config(struct postgres *pg, const struct postgres_config *config)
         &c->client_networks,
         &c->hba_file,
         &c->ident_file,
-        &c->role_secrets_dir,
         &c->fence_library,
         &c->lease_path,
         &c->pulse_path,
@@ -422,10 +421,7 @@ void
 postgres_tune(struct postgres *pg, const struct postgres_config *config)
 {
     pg->config.sick_ms = config->sick_ms;
-    pg->config.keep_old = config->keep_old;
-    pg->config.clone_rate = config->clone_rate;
-    pg->config.diverged = config->diverged;
-    pg->config.diverged_max = config->diverged_max;
+    pg->config.variables = config->variables;
     if (strcmp(pg->config.client_networks, config->client_networks) != 0) {
         (void)snprintf(pg->networks, sizeof pg->networks, "%s", config->client_networks);
         pg->config.client_networks = pg->networks;

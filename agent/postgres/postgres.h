@@ -109,8 +109,8 @@ void postgres_set_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside);
 /* How it serves reads as a standby: at once in a running server, and at each start. */
 void postgres_set_reads(struct postgres *pg, const struct pg_reads_wish *wish);
 
-/* Takes client_networks, sick_ms, keep_old, clone_rate, diverged and diverged_max of `config`, and
- * nothing else. A base backup that runs keeps its rate. */
+/* Takes variables, client_networks and sick_ms of `config`, and nothing else. A base backup that
+ * runs keeps its rate. */
 void postgres_tune(struct postgres *pg, const struct postgres_config *config);
 
 /* Whether the other site is asked for its primary, and whether this cluster follows it. */

@@ -264,6 +264,7 @@ static struct postgres_config
 postgres_config_of(const struct config *c)
 {
     struct postgres_config config = {
+        .variables = c->postgres,
         .bin_dir = c->pg_bin,
         .pgdata = c->pgdata,
         .run_dir = c->run_dir,
@@ -288,12 +289,10 @@ postgres_config_of(const struct config *c)
         .init_scripts = c->initdb_scripts,
         .client_networks = c->client_networks,
         .server_env = c->server_env,
-        .is_local_trusted = c->is_local_trusted,
         .logs_to_files = c->postgres_log == POSTGRES_LOG_FILE,
         .is_client_tls_required = c->is_client_tls_required,
         .hba_file = c->hba_file,
         .ident_file = c->ident_file,
-        .role_secrets_dir = c->role_secrets_dir,
         .fence_library = c->fence_library,
         .is_fence_off = c->is_fence_off,
         .lease_path = "",
@@ -302,17 +301,12 @@ postgres_config_of(const struct config *c)
         .upgrade_program = c->upgrade_program,
         .sick_ms = c->core.sick_ms,
         .disk_reserve = c->core.disk_reserve,
-        .keep_old = c->keep_old,
-        .diverged = c->diverged,
-        .diverged_max = c->diverged_max,
         .backup_program = c->backup.program,
         .backup_repository = c->backup.repository,
         .restore_from = c->backup.restore_from,
         .restore_to = c->backup.restore_to,
         .restore_cluster = c->backup.restore_cluster,
         .restore_timeline = c->backup.restore_timeline,
-        .clone_rate = c->clone_rate,
-        .source_port = c->source_port,
         .source_sslmode = config_source_sslmode(c),
         .n_other_site = c->n_other_site};
 

@@ -85,8 +85,9 @@ add_clients(const struct postgres *pg, struct pg_text *text)
     const char *address;
     char one[64];
 
-    pg_text_add(
-        text, "local all all %s\n", pg->config.is_local_trusted ? "trust" : "scram-sha-256");
+    pg_text_add(text,
+                "local all all %s\n",
+                pg->config.variables.is_local_trusted ? "trust" : "scram-sha-256");
     if (networks[strspn(networks, SEPARATORS)] == '\0') {
         pg_text_add(text, "%s all all all scram-sha-256\n", type);
         return;

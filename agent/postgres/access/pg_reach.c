@@ -18,8 +18,9 @@ pg_reach_is_other_site(const struct postgres *pg, const char *host)
 uint16_t
 pg_reach_port(const struct postgres *pg, const char *host)
 {
-    return pg->config.source_port != 0 && pg_reach_is_other_site(pg, host) ? pg->config.source_port
-                                                                           : pg->config.port;
+    return pg->config.variables.source_port != 0 && pg_reach_is_other_site(pg, host)
+               ? pg->config.variables.source_port
+               : pg->config.port;
 }
 
 const char *

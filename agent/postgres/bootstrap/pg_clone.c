@@ -178,7 +178,7 @@ static int
 run_basebackup(struct pg_job *job, const char *const options[], struct run *run)
 {
     const struct postgres *pg = job->pg;
-    const uint64_t kb = pg->config.clone_rate / 1024;
+    const uint64_t kb = pg->config.variables.clone_rate / 1024;
     const uint64_t rate = kb < RATE_MIN_KB ? RATE_MIN_KB : kb > RATE_MAX_KB ? RATE_MAX_KB : kb;
     const char *argv[8 + OPTIONS_MAX] = {pg_job_format(job, "%s/pg_basebackup", pg->paths.bin_dir)};
     size_t n = 1;
@@ -191,7 +191,7 @@ run_basebackup(struct pg_job *job, const char *const options[], struct run *run)
     argv[n++] = "--no-password";
     argv[n++] = "-d";
     argv[n++] = pg_source_conninfo(job, NULL);
-    if (pg->config.clone_rate > 0) {
+    if (pg->config.variables.clone_rate > 0) {
         argv[n] = pg_job_format(job, "--max-rate=%llu", (unsigned long long)rate);
     }
     TRY(pg_job_run(job, &(struct pg_program){.argv = argv, .on_line = on_line, .data = run}));

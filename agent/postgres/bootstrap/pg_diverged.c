@@ -169,10 +169,10 @@ make_directory(const struct postgres *pg, const char *path)
 static const char *
 mode_argument(const struct postgres *pg, bool is_urgent)
 {
-    if (pg->config.diverged == PG_DIVERGED_AUTO) {
+    if (pg->config.variables.diverged == PG_DIVERGED_AUTO) {
         return is_urgent ? "urgent" : "auto";
     }
-    return pg->config.diverged == PG_DIVERGED_DATA ? "data" : "wal";
+    return pg->config.variables.diverged == PG_DIVERGED_DATA ? "data" : "wal";
 }
 
 static int
@@ -194,7 +194,7 @@ run_habackup(struct pg_job *job,
         "--pgdata", c->pgdata, "--cases", cases,
         "--sysid", pg_job_format(job, "%llu", (unsigned long long)source->sysid),
         "--timeline", pg_job_format(job, "%u", source->timeline), "--history", file,
-        "--limit", pg_job_format(job, "%llu", (unsigned long long)c->diverged_max),
+        "--limit", pg_job_format(job, "%llu", (unsigned long long)c->variables.diverged_max),
         "--lsn", source->lsn, "diverged-keep", mode_argument(pg, how->is_urgent),
         how->was_started_by_hand ? "by-hand" : "by-history", fork, NULL};
     /* clang-format on */
@@ -246,7 +246,7 @@ pg_diverged_keep(struct pg_job *job, struct pg_source *source)
     }
     TRY(pg_shared_find_fork(job, source, history, &seen_lsn));
     how.fork_lsn = how.fork_lsn != 0 && how.fork_lsn < seen_lsn ? how.fork_lsn : seen_lsn;
-    if (pg->config.diverged != PG_DIVERGED_OFF) {
+    if (pg->config.variables.diverged != PG_DIVERGED_OFF) {
         TRY(run_habackup(job, source, &how, history));
     }
     source->is_diverged_kept = true;
@@ -274,7 +274,7 @@ pg_diverged_set_urgent(struct postgres *pg, bool is_urgent)
 int
 pg_diverged_check(const struct postgres *pg, struct err *err)
 {
-    if (pg->config.backup_program[0] != '\0' || pg->config.diverged == PG_DIVERGED_OFF ||
+    if (pg->config.backup_program[0] != '\0' || pg->config.variables.diverged == PG_DIVERGED_OFF ||
         pg_side_is_empty(pg->config.pgdata)) {
         return HA_OK;
     }

@@ -250,7 +250,8 @@ on_seen(void *data, const struct pg_answer *answer)
     } else if (step->correct != NULL) {
         err.code = step->correct(&sql, &c->entry, c->value, answer, &err);
     } else {
-        (void)snprintf(c->path, sizeof c->path, "%s/%s", pg->config.role_secrets_dir, c->value);
+        (void)snprintf(
+            c->path, sizeof c->path, "%s/%s", pg->config.variables.role_secrets_dir, c->value);
         (void)snprintf(c->verifier, sizeof c->verifier, "%s", pg_answer_get(answer, 0, 0));
         pg_task_start(pg, &c->task);
         return;

@@ -9,6 +9,7 @@
 #include <sys/types.h>
 #include <uv.h>
 
+#include "agent/config/pg_variables.h"
 #include "agent/core/io/mile_facts.h"
 #include "agent/core/io/pg_facts.h"
 #include "agent/core/io/pg_op.h"
@@ -16,9 +17,6 @@
 #include "agent/core/io/pg_sync.h"
 #include "agent/core/io/site_facts.h"
 #include "agent/core/io/upgrade_facts.h"
-
-/* HA_DIVERGED: what is kept of data whose commits the cluster's history lacks. */
-enum pg_diverged_mode { PG_DIVERGED_OFF = 0, PG_DIVERGED_WAL, PG_DIVERGED_DATA, PG_DIVERGED_AUTO };
 
 struct postgres_callbacks {
     void *data;
@@ -43,6 +41,7 @@ struct postgres_callbacks {
 
 struct postgres_config {
     uv_loop_t *loop;
+    struct pg_variables variables;
     const char *bin_dir; /* "" = found: that of PGDATA's major, else the newest */
     const char *pgdata;
     const char *run_dir;   /* the agent's own sockets and the lease page; made if missing */
@@ -66,10 +65,8 @@ struct postgres_config {
     const char *server_env;      /* the variables of our own that the server gets: base/names.h */
     bool has_readers; /* the cluster may grow to HA_MEMBERS_MAX: more WAL senders and slots */
     bool is_client_tls_required;
-    bool is_local_trusted;             /* clients on the socket need no password */
     bool logs_to_files;                /* by the logging collector, into state_dir/postgresql-log */
     const char *hba_file, *ident_file; /* the operator's lines; "" = none */
-    const char *role_secrets_dir;      /* with the password files of declared roles */
     const char *fence_library;         /* path of ha_fence.so, "" = none */
     bool is_fence_off;                 /* the module only writes the pulse page */
     const char *lease_path;
@@ -80,10 +77,6 @@ struct postgres_config {
     unsigned sick_ms;            /* the canary's questions wait a third of it; 0 = no canary */
     uint64_t disk_reserve;       /* size of the ballast; 0 = none */
     uint64_t memory;             /* of the machine that the settings are for; 0 = of this one */
-    unsigned keep_old;           /* so many of the data that were replaced are kept */
-    uint64_t clone_rate;         /* bytes a second that pg_basebackup may take; 0 = any */
-    uint8_t diverged;            /* enum pg_diverged_mode */
-    uint64_t diverged_max;       /* bytes of WAL that are kept in all */
     int inherit_fds[4];          /* locks that the postmaster is to inherit */
     unsigned n_inherit_fds;
     /* docs/guide/backup-and-recovery.md; "" = not set. With restore_from, the first data are
@@ -92,7 +85,6 @@ struct postgres_config {
     const char *restore_from, *restore_to, *restore_cluster, *restore_timeline;
     char other_site[HA_MEMBERS_MAX][HA_ADDRESS_MAX]; /* its database members */
     size_t n_other_site;
-    uint16_t source_port;       /* theirs; 0 = `port` */
     const char *source_sslmode; /* "require" or "disable"; NULL = they are verified */
     struct postgres_callbacks callbacks;
 };

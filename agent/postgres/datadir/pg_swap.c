@@ -77,7 +77,7 @@ pg_swap_check_sides(const struct postgres *pg, struct err *err)
     if (pg_side_mark_read(p.fresh) == MARK_FOREIGN) {
         return refuse_foreign(p.fresh, err);
     }
-    for (unsigned i = 1; i == 1 || i <= pg->config.keep_old; i++) {
+    for (unsigned i = 1; i == 1 || i <= pg->config.variables.keep_old; i++) {
         (void)PATH_FORMAT(older, "%s.%u", p.old, i);
         if (pg_side_mark_read(older) == MARK_FOREIGN) {
             return refuse_foreign(older, err);

@@ -117,7 +117,9 @@ removal_begin(struct postgres *pg, struct removal *r)
 {
     *r = (struct removal){.pg = pg,
                           .pgdata = pg->config.pgdata,
-                          .keep = pg->config.keep_old < OLDS_MAX ? pg->config.keep_old : OLDS_MAX};
+                          .keep = pg->config.variables.keep_old < OLDS_MAX
+                                      ? pg->config.variables.keep_old
+                                      : OLDS_MAX};
     pg_side_paths(pg, &r->paths);
 }
 
@@ -204,7 +206,7 @@ discard(struct pg_job *job)
            LOG_LEVEL_INFO,
            "swap",
            "the new data are streaming: keeping %u of the replaced directories",
-           job->pg->config.keep_old);
+           job->pg->config.variables.keep_old);
     removal_begin(job->pg, &r);
     rotate(&r, r.keep);
     return removal_end(job, &r);

@@ -19,8 +19,7 @@ struct postgres;
  * makes room for what comes next; not when that has just come (has_swapped). */
 int pg_swap_remove_rest(struct pg_job *job, bool has_swapped) HA_MUST_CHECK;
 
-/* Removes what the data replaced, but for config.keep_old copies; the facts tell when it is
- * done. */
+/* Removes what the data replaced, but for HA_KEEP_OLD copies; the facts tell when it is done. */
 void pg_swap_discard(struct postgres *pg);
 
 /*

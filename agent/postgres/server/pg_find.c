@@ -255,7 +255,7 @@ static void
 warn_of_missing_programs(struct postgres *pg)
 {
     static const char NO_REJOIN[] = "a former primary cannot rejoin after a failover";
-    const bool keeps_diverged = pg->config.diverged != PG_DIVERGED_OFF;
+    const bool keeps_diverged = pg->config.variables.diverged != PG_DIVERGED_OFF;
     const bool has_backups = pg->config.backup_repository[0] != '\0';
     const char *const bin_dir = pg->paths.bin_dir;
     const struct {

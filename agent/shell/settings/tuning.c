@@ -38,10 +38,7 @@ put_in_force(struct agent *agent, const struct config *next)
     if (agent->postgres != NULL) {
         const struct postgres_config tuned = {.client_networks = c->client_networks,
                                               .sick_ms = c->core.sick_ms,
-                                              .keep_old = c->keep_old,
-                                              .diverged = c->diverged,
-                                              .diverged_max = c->diverged_max,
-                                              .clone_rate = c->clone_rate};
+                                              .variables = c->postgres};
 
         postgres_tune(agent->postgres, &tuned);
     }

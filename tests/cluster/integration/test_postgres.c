@@ -232,7 +232,7 @@ a_copy_whose_source_hangs_shows_no_progress_and_can_be_ended(void **state)
              "CREATE TABLE slow AS SELECT g, repeat('x', 500) FROM generate_series(1, 60000) g",
              NULL,
              0);
-    b.config.clone_rate = 1 << 20;
+    b.config.variables.clone_rate = 1 << 20;
     node_open(&b);
     node_begin(&b, PG_OP_CLONE, "127.0.0.11");
     while (b.facts.clone_done_bytes == 0) {
@@ -253,7 +253,7 @@ a_copy_whose_source_hangs_shows_no_progress_and_can_be_ended(void **state)
     assert_int_equal(b.rc, HA_ECANCELED);
     signal_senders(SIGCONT);
     node_close(&b);
-    b.config.clone_rate = 0;
+    b.config.variables.clone_rate = 0;
     node_sql(&a, "DROP TABLE slow", NULL, 0);
 }
 

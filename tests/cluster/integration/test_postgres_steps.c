@@ -428,8 +428,8 @@ diverge(void)
     node_wait(&a, is_a_source, "the rights for pg_rewind");
     node_sql(&a, "CHECKPOINT", NULL, 0);
     b.config.backup_program = getenv("HABACKUP");
-    b.config.diverged = PG_DIVERGED_WAL;
-    b.config.diverged_max = 1 << 30;
+    b.config.variables.diverged = PG_DIVERGED_WAL;
+    b.config.variables.diverged_max = 1 << 30;
     shell_run("cd %s && " CHECKSUM " >%s/old", b.pgdata, b.root);
     save_image();
 }

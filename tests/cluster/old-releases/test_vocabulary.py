@@ -1,6 +1,6 @@
 """While the way back is open, this version takes only the settings that the release takes.
 
-A setting or a word that is new in variables.def fails here until config_level.c has its row.
+A setting or a word that is new in variables.def fails here until it has a level.
 """
 import json
 

@@ -228,7 +228,7 @@ the_document_wins_over_the_file_and_that_over_the_environment(void **unused)
     declare("standby/HA_KEEP_OLD=3 primary/HA_PAUSE_MS=3 all/HA_SYNC=off all/HA_LEASE_MS=900");
     assert_int_equal(config_live_read(&running, &file, &doc, STANDBY_B, &got, &err), HA_OK);
     assert_int_equal(clearenv(), 0);
-    assert_int_equal(got.keep_old, 3);
+    assert_int_equal(got.postgres.keep_old, 3);
     assert_int_equal(got.core.pause_ms, 2);
     assert_int_equal(got.core.slot_ttl_ms, 1000);
     assert_int_equal(got.core.pins.mask, PIN_BIT(PIN_SYNC) | PIN_BIT(PIN_LEASE));
@@ -250,7 +250,7 @@ a_conflict_drops_only_the_value_that_conflicts(void **unused)
     assert_int_equal(got.core.short_lease_ms, 0);
     assert_true(got.core.has_fresh_reads);
     assert_int_equal(got.core.pause_ms, 0);
-    assert_int_equal(got.keep_old, 3);
+    assert_int_equal(got.postgres.keep_old, 3);
 
     /* The cluster's lease stays, also where the environment's short lease conflicts with it. */
     assert_int_equal(setenv("HA_SHORT_LEASE_MS", "600", 1), 0);
