@@ -66,6 +66,7 @@ nav:
       - Back up and restore: guide/backup-and-recovery.md
       - Get diverged commits back: guide/diverged.md
       - Recover from a disaster: guide/disaster-recovery.md
+  - Questions and answers: questions.md
   - Troubleshooting: troubleshooting.md
   - Reference:
       - Variables: reference/configuration.md

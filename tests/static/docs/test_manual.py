@@ -1,5 +1,7 @@
 """The manual as a site: its strict build, and Chromium reading it from a disk without a network."""
 import os
+import pathlib
+import re
 import shutil
 import subprocess
 
@@ -33,6 +35,7 @@ QUESTIONS = {
     "create user database": "hactl databases set",
 }
 MISSES_ALLOWED = 2
+SENTENCES = pathlib.Path(__file__).with_name("sentences.txt")
 FIRST_RESULT = "document.querySelector('.md-search-result__link')?.href"
 
 
@@ -65,6 +68,16 @@ def test_the_site_builds(site):
     assert 'href="install/swarm.html"' in (site / "index.html").read_text()
 
 
+@pytest.mark.default
+def test_each_question_has_two_sentences_and_one_link():
+    text = pathlib.Path(ROOT, "docs/questions.md").read_text()
+    answers = re.findall(r"^### (.*)\n\n((?:.+\n)+)", text, re.M)
+    assert len(answers) == text.count("\n### ") > 0
+    for question, answer in answers:
+        counts = len(re.findall(r"\.\s", answer)), answer.count("](")
+        assert question.endswith("?") and counts == (2, 1), question
+
+
 @pytest.mark.wide
 def test_a_broken_page_fails_the_build(tmp_path):
     tree = tmp_path / "tree"
@@ -73,10 +86,13 @@ def test_a_broken_page_fails_the_build(tmp_path):
         (tree / name).symlink_to(f"{ROOT}/{name}")
     (tree / "docs/stray.md").write_text("# Stray\n\n[a](gone.md) [b](limits.md#gone) [c](#lost)\n"
                                         "![d](gone.png) ![e](https://example.org/e.png)\n")
+    access = tree / "docs/guide/access.md"
+    access.write_text(access.read_text().replace("## LDAP", "## Directories"))
     done = build(tree, tmp_path / "site")
-    assert done.returncode != 0 and "6 warnings" in done.stdout, done.stdout
+    assert done.returncode != 0 and "7 warnings" in done.stdout, done.stdout
     for fault in ("stray.md is not in the nav", "no gone.md", "no heading #gone",
-                  "no heading #lost", "no gone.png", "from another host"):
+                  "no heading #lost", "no gone.png", "from another host",
+                  "aliases.txt: there is no guide/access.html#ldap"):
         assert fault in done.stdout
 
 
@@ -112,4 +128,27 @@ def test_the_site_is_searched_and_read_offline(site, page):
         assert page.js("document.documentElement.scrollWidth <= innerWidth")
         assert page.js("[...document.images].every((image) => image.naturalWidth > 0)")
     assert {r["url"].partition(":")[0] for r in page.requests} <= {"file", "blob", "data"}
+    assert not page.complaints
+
+
+@pytest.mark.wide
+def test_a_whole_sentence_finds_its_page(site, page):
+    page.open(f"file://{site}/guide/lag.html")
+    wait_for("copy buttons", lambda: page.texts("[data-clipboard-target]"))
+    rows = [line.split(" | ") for line in SENTENCES.read_text().splitlines() if line[0] != "#"]
+    found = {words: search(page, words).removeprefix(f"file://{site}/") for words, _ in rows}
+    misses = {words: found[words] for words, right in rows
+              if found[words].partition(".html")[0] not in right.split()}
+    print(f"{len(misses)} misses of {len(rows)}: {misses}")
+    assert len(misses) <= len(rows) // 10
+
+
+@pytest.mark.wide
+def test_a_result_shows_the_answer_and_any_input_is_taken(site, page):
+    page.open(f"file://{site}/guide/lag.html")
+    wait_for("copy buttons", lambda: page.texts("[data-clipboard-target]"))
+    assert search(page, "why does pg_wal keep growing?").endswith("/guide/disk-full.html")
+    assert "Never delete them" in page.text(".md-search-result__item")
+    assert "access" in search(page, "kerber")
+    assert "access" in search(page, '<img src=x> +(constructor* "kerberos: \\')
     assert not page.complaints

@@ -3,7 +3,9 @@ import json
 import logging
 import os
 import re
+import runpy
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 from mkdocs.plugins import event_priority
@@ -12,13 +14,17 @@ from mkdocs.structure.files import File
 # Their paths in the repository, and in the site.
 OUTSIDE = {"README.md": "index.md", "CHANGELOG.md": "changelog.md",
            "CONTRIBUTING.md": "contributing.md", "SECURITY.md": "security-policy.md",
-           "agent/ui/page/icon.svg": "icon.svg", "tools/dev/manual/manual.css": "manual.css",
-           "tools/dev/manual/search.js": "search.js"}
+           "agent/ui/page/icon.svg": "icon.svg", "tools/dev/manual/manual.css": "manual.css"}
+SEARCH_SCRIPTS = ("words.js", "ranking.js", "search.js")
 SOURCES_OF_MAN_PAGES = ("man/", "meson.build")
 
 # A warning fails the build, because mkdocs.yml is strict.
 log = logging.getLogger("mkdocs.hawser")
 contents: dict[str, str] = {}
+names_in_nav: dict[str, str] = {}
+HERE = Path(__file__).parent
+# MkDocs loads a hook without putting its folder on the path of modules.
+passages = SimpleNamespace(**runpy.run_path(str(HERE / "passages.py")))
 
 
 def on_files(files: Any, config: Any) -> None:
@@ -56,15 +62,16 @@ def on_page_markdown(markdown: str, page: Any, files: Any, **_: Any) -> str:
 
 def on_page_content(html: str, page: Any, **_: Any) -> None:
     contents[page.url] = html
+    names_in_nav[page.url] = page.title
     for address in re.findall(r' src="((?:\w+:)?//[^"]*)"', html):
         log.warning("%s loads %s from another host", page.file.src_uri, address)
 
 
 def on_post_page(output: str, **_: Any) -> str:
-    """The theme's script must find search.js done, so extra_javascript would come too late."""
+    """The theme's script must find the search set up, so extra_javascript would come too late."""
     return re.sub(r'(?=<script src="([./]*)assets/javascripts/bundle)',
                   r'<script src="\1search/search_index.js"></script>'
-                  r'<script src="\1search.js"></script>', output)
+                  r'<script src="\1search/search.js"></script>', output)
 
 
 def check_anchors() -> None:
@@ -76,11 +83,17 @@ def check_anchors() -> None:
 
 
 def write_search_as_script(site: Path) -> None:
-    """From a disk, a browser loads scripts, but neither JSON nor the file of a worker."""
-    index = (site / "search/search_index.json").read_text("utf-8")
-    worker = next(site.glob("assets/javascripts/workers/search*.js")).read_text("utf-8")
+    """From a disk, a browser loads scripts, but no JSON."""
+    found = list(passages.passages_of(contents))
+    for location in passages.written_aliases().keys() - {p["location"] for p in found}:
+        log.warning("tools/dev/manual/aliases.txt: there is no %s", location)
+    config = json.loads((site / "search/search_index.json").read_text("utf-8"))["config"]
+    values = {"__index": {"config": config, "docs": []}, "manualNames": names_in_nav,
+              "manualPassages": found}
     (site / "search/search_index.js").write_text(
-        f"var __index = {index};\nvar searchWorkerSource = {json.dumps(worker)};\n", "utf-8")
+        "".join(f"var {name} = {json.dumps(value)};\n" for name, value in values.items()), "utf-8")
+    (site / "search/search.js").write_text(
+        "\n".join((HERE / name).read_text("utf-8") for name in SEARCH_SCRIPTS), "utf-8")
 
 
 @event_priority(-100)  # after the search plugin has written its index

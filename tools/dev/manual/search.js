@@ -1,52 +1,61 @@
-// Lets the theme's search work from a disk, and ranks its results for operators. hooks.py writes
-// __index and searchWorkerSource.
+// Answers the theme's search box from ranking.js, in the place of the theme's own worker. That worker
+// knows no stems, counts a word of a title a thousand times, and cannot be loaded from a disk.
+// hooks.py writes manualPassages and manualNames. Material 8 and 9 use the same messages.
 
-// This runs in the worker. The theme counts a word in a title a thousand times, so one common word
-// there would beat a section that has all words. Guides also come before background pages.
-function rankResults(titles) {
-    const post = self.postMessage.bind(self);
-    const weight = ({ location, terms }) =>
-        0.001 ** Object.values(terms).filter((isFound) => !isFound).length *
-        (/^(internals|changelog)/.test(location) ? 0.0005 : /^reference/.test(location) ? 0.3 : 1);
-    self.postMessage = (message) => {
-        const pages = message.data?.items ?? [];
-        for (const sections of pages) {
-            sections.forEach((section) => section.score *= weight(section));
-            sections.sort((a, b) => b.score - a.score);
-            // The theme heads each group with its page, also if only a section matches.
-            const [location] = sections[0].location.split("#");
-            if (!sections.some((section) => section.location === location)) {
-                sections.push({ location, title: titles[location], text: "", score: 0, terms: {} });
-            }
+const [SETUP, READY, QUERY, RESULT] = [0, 1, 2, 3];
+const PAGES_SHOWN = 20;
+const WORDS_BEFORE_MATCH = 12;
+
+// The theme takes titles and texts as HTML.
+function marked(text, terms) {
+    return text.replace(/\w+|[&<>]/g, (word) => {
+        if (!/\w/.test(word)) {
+            return `&#${word.charCodeAt(0)};`;
         }
-        pages.sort((a, b) => b[0].score - a[0].score);
-        post(message);
-    };
+        return termsOf(word).some((term) => terms.includes(term)) ? `<mark>${word}</mark>` : word;
+    });
 }
 
-window.Worker = class extends Worker {
-    constructor() {
-        const titles = Object.fromEntries(__index.docs.map((entry) => [entry.location, entry.title]));
-        const parts = [`(${rankResults})(${JSON.stringify(titles)});\n`, searchWorkerSource];
-        super(URL.createObjectURL(new Blob(parts, { type: "text/javascript" })));
+// The line with the most terms. The theme cuts a long one, so it begins near the first match.
+function teaser({ lines, is_question }, terms) {
+    const matches = (text) => new Set(termsOf(text).filter((term) => terms.includes(term))).size;
+    const line = lines.reduce((best, next) => (matches(next) > matches(best) ? next : best), lines[0] ?? "");
+    const words = line.split(" ");
+    const from = is_question ? 0 : Math.max(0, words.findIndex(matches) - WORDS_BEFORE_MATCH);
+    return (from > 0 ? "… " : "") + marked(words.slice(from, from + 60).join(" "), terms);
+}
+
+// The theme wants a list for each page, with exactly one entry that has no anchor.
+function resultsByPage(hits, terms) {
+    const pages = [...new Set(hits.map(({ passage }) => pageOf(passage)))].slice(0, PAGES_SHOWN);
+    return pages.map((page) => {
+        const entries = hits.filter(({ passage }) => pageOf(passage) === page).map(({ passage, score }) => ({
+            location: passage.location + (passage.is_question && passage.location === page ? "#" : ""),
+            title: marked(passage.title, terms),
+            text: teaser(passage, terms),
+            score,
+            terms: {},
+        }));
+        const heading = { location: page, title: marked(manualNames[page], terms), text: "", score: 0, terms: {} };
+        return entries.some(({ location }) => location === page) ? entries : [...entries, heading];
+    });
+}
+
+window.Worker = class extends EventTarget {
+    postMessage({ type, data }) {
+        if (type === SETUP) {
+            this.answer({ type: READY });
+        } else if (type === QUERY) {
+            this.ranking ??= new Ranking(manualPassages, manualNames); // most visits search nothing
+            const terms = this.ranking.termsOfQuery(data);
+            this.answer({ type: RESULT, data: { items: resultsByPage(this.ranking.search(terms), terms) } });
+        }
+    }
+
+    answer(data) {
+        setTimeout(() => this.dispatchEvent(new MessageEvent("message", { data })));
     }
 };
 
-const STOP_WORDS = /^(an?|and|another|are|can|do|does|for|how|i|in|is|much|my|no|not|of|on|the|to|too|what|with)$/;
-
-// A page's entry has its title in the navigation and its whole text, which would match any words.
-// The next entry has the page's heading and introduction.
-function narrowPage(entry, i, all) {
-    return entry.location.includes("#") ? entry
-        : { ...entry, title: `${entry.title} ${all[i + 1]?.title}`, text: all[i + 1]?.text ?? "" };
-}
-
-// Only Material 8, of Debian 12, reads this.
-window.__search = {
-    index: Promise.resolve({ ...__index, docs: __index.docs.map(narrowPage) }),
-    // The colon of a pasted message would be an operator, and "change" would not find "changing".
-    transform: (query) => (query.toLowerCase().match(/\w+(?:[./]\w+)*/g) ?? [])
-        .filter((word) => !STOP_WORDS.test(word))
-        .map((word) => word.replace(/(?<=\w{4})(ing|ed|es|e|s)$/, ""))
-        .join("* "),
-};
+// Material 8 reads this, and Material 9 reads __index.
+window.__search = { index: Promise.resolve(__index), transform: (query) => query };
