@@ -13,7 +13,7 @@ from lab import wait_for
 
 # What an operator might search for (model-written), and what the first result's page must show.
 QUESTIONS = {
-    "disk full": "<code>df",
+    "disk full": "temp_file_limit",
     "shut down cluster power cut": "docker stack rm",
     "how much memory": "shared_buffers",
     "run hactl swarm": "docker exec",

@@ -58,8 +58,14 @@ const SYNONYMS = `primary master leader
     asynchronous async
     automatic automatically auto`;
 
-// "Fail over" and "back up" would lose their second half as a stop word.
-const COMPOUNDS = /\b(?:(fail|switch)\w* (over)|(back)(?:ed|ing|s)? (up)|(data) ?(cent)(?:er|re)|(roll) (back))\b/g;
+// Each of these would lose a half as a stop word, or mean something else without the other half.
+const COMPOUNDS = [
+    [/\b(fail|switch)\w* over\b/g, "$1over"],
+    [/\bback(ed|ing|s)? up\b/g, "backup"],
+    [/\bdata ?cent(er|re)/g, "datacenter"],
+    [/\broll back\b/g, "rollback"],
+    [/\btoo many\b/g, "toomany"],
+];
 
 // Joins the forms of a word: "copies", "copied" and "copying" become "copi".
 function stem(word) {
@@ -86,8 +92,7 @@ function termOf(word) {
 
 // A name such as max_connections counts as itself, and as its parts.
 function wordsOf(text) {
-    const joined = text.toLowerCase().replace(COMPOUNDS, (_, ...parts) =>
-        parts.slice(0, 8).join("").replace(/cent$/, "center"));
+    const joined = COMPOUNDS.reduce((done, [pattern, word]) => done.replace(pattern, word), text.toLowerCase());
     return (joined.match(/\w+/g) ?? [])
         .flatMap((word) => (word.includes("_") ? [word, ...word.split("_")] : [word]))
         .filter((word) => word !== "" && !STOP_WORDS.has(word));
