@@ -6,6 +6,7 @@ as different does only that one thing, because the rest of it would go unchecked
 """
 import contextlib
 import random
+import secrets
 
 from wire_session import (FLUSH, SYNC, Broken, bind, call, close, describe, execute, message,
                           parse, prepared, query, statement, strings)
@@ -187,7 +188,18 @@ def wrong_password(app):
 
 @case("C3D000")
 def unknown_database(app):
-    with contextlib.suppress(Broken):  # PgBouncer passes on only a first refusal as it is
+    """PgBouncer remembers a refusal for a minute, so each run asks for another database."""
+    name = f"nowhere_{secrets.token_hex(4)}"
+    try:
+        app.connect(database=name, seconds=app.seconds)
+    finally:
+        app.transcript[:] = [(kind, str(what).replace(name, "nowhere"))
+                             for kind, what in app.transcript]
+
+
+@case("C3D000")
+def repeated_refusal(app):
+    with contextlib.suppress(Broken):
         app.connect(database="nowhere")
     app.connect(database="nowhere")
 
