@@ -5,6 +5,7 @@
 
 #define SETTLE_MS 3000 /* after a hold, logins wait so long at most for Pgpool to follow */
 #define READERS_MS 3000
+#define ATTACH_FIRST_LEVEL 8 /* earlier agents have Pgpool replace its children */
 
 /* Where the usual port also leads to standbys, its readers must not wait out a long stop. */
 static bool
@@ -37,8 +38,10 @@ steer_logins(struct pgpool_hold *hold,
     }
     if (is_in_force(hold, config, fact, now)) {
         hold->ended_at = 0;
-        admission_hold(
-            &hold->usual, fact->hold_until, !has_primary || !pgpool_is_one_server(config, fact));
+        admission_hold(&hold->usual,
+                       fact->hold_until,
+                       !has_primary || !pgpool_is_one_server(config, fact) ||
+                           fact->level < ATTACH_FIRST_LEVEL);
         return true;
     }
     if (hold->usual.is_held && hold->ended_at == 0) {
