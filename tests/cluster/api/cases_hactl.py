@@ -11,7 +11,7 @@ import subprocess
 import clusters
 from asking import SCOPE, roles, wait_metrics
 from clusters import labs
-from harness import check, only_full, scenario
+from harness import Missing, check, only_full, scenario
 
 ROOT = os.path.abspath(f"{os.path.dirname(os.path.abspath(__file__))}/../../..")
 GOLDEN = "tests/golden/hactl_patronictl.txt"
@@ -195,7 +195,7 @@ def both_shells_complete_verbs_options_and_members(run):
         shells.append((["zsh", "-f", "-i"],
                        "autoload compinit; compinit -uD; source <(hactl completion zsh)"))
     else:
-        run.note("zsh is not installed: its completion is not checked")
+        raise Missing("zsh is not installed")
     for shell, setup in shells:
         terminal = Terminal(lab, *shell, PATH=path, TERM="vt100", HISTFILE="/dev/null")
         terminal.type(f"{setup}; echo rea''dy\n", "ready")

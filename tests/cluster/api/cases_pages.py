@@ -7,7 +7,7 @@ import time
 import asking
 from asking import SCOPE, configure, metrics, page, roles, wait_metrics, wait_page
 from clusters import labs
-from harness import Skip, check, only_full, scenario
+from harness import Missing, Skip, check, only_full, scenario
 
 METRICS = set("""version postgres_running postmaster_start_time primary xlog_location standby_leader
     replica sync_standby quorum_standby xlog_received_location xlog_replayed_location
@@ -62,8 +62,7 @@ def check_paused_replay(standby):
 
 def check_format(run, node):
     if shutil.which("promtool") is None:
-        run.note("promtool is not installed: the format of the metrics is not checked")
-        return
+        raise Missing("promtool is not installed")
     done = labs.run("promtool", "check", "metrics", input=node.http("/metrics", seconds=10)[1],
                     check=False)
     found = [line for line in (done.stdout + done.stderr).splitlines() if not LINT.search(line)]
