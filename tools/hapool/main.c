@@ -287,7 +287,7 @@ reap(struct hapool *h)
     return -1;
 }
 
-/* Answers the agents' notice, hold and drains. True while an answer may change by the time alone. */
+/* Answers the notice, the hold and the drains. True while time alone may change an answer. */
 static bool
 answer_agents(struct hapool *h)
 {
