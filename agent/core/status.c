@@ -224,6 +224,7 @@ fill_rest(struct core *core, struct status *st)
     (void)text_copy(st->version, sizeof st->version, HAWSER_VERSION);
     st->declared = declare_digest(core);
     st->is_fresh_by_env = core->config.is_fresh_by_env;
+    st->backup_sum = core->config.backup_sum;
     cascade_say(core, st);
     st->readers_lsn = slots_of_readers_lsn(core);
 }

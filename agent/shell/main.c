@@ -20,6 +20,7 @@
 #include "agent/postgres/upgrade/pg_upgrade.h"
 #include "agent/shell/again.h"
 #include "agent/shell/agent.h"
+#include "agent/shell/backup/backup_run.h"
 #include "agent/shell/beat.h"
 #include "agent/shell/http/audit.h"
 #include "agent/shell/journal.h"
@@ -249,6 +250,7 @@ start_core(struct agent *agent, struct err *err)
         return err->code;
     }
     agent->config.core.random = random_u64();
+    agent->config.core.backup_sum = backup_run_sum(&agent->config);
     core_init(&agent->core,
               &agent->config.core,
               &durable,

@@ -17,6 +17,7 @@
 #define RETRY_S 60 /* doubled after each failure */
 #define RETRY_DOUBLINGS_MAX 6
 #define DRILL_RETRY_S 86400
+#define UPDATE_MS 600000 /* a difference that outlasts the last start by so much is a mistake */
 
 int64_t
 backup_repository_sum(const char *repository)
@@ -33,6 +34,33 @@ is_fit_standby(const struct picture *p, const struct picture_member *m)
     return m->is_fresh && !m->is_leader && st->pg.is_streaming && st->level_highest >= LEVEL_LIFE &&
            st->pg.timeline == p->core->state.timeline && st->delay_ms == 0 && !st->is_leaving &&
            !st->pg.lacks_snapshot && !damage_is_known(&st->pg);
+}
+
+/* A job would fail on a member that an update has not reached yet, or has reached first. When no
+ * member has started lately, the job goes there all the same, and its failure is the alarm. */
+static bool
+awaits_update(const struct picture *p, const struct picture_member *m)
+{
+    bool is_updating = mono_sub(p->now, p->core->started_at) < UPDATE_MS;
+
+    for (size_t i = 0; i < p->n; i++) {
+        const struct picture_member *other = &p->members[i];
+
+        is_updating |= !other->is_self && other->is_fresh && other->status.uptime_ms < UPDATE_MS;
+    }
+    return is_updating && !m->is_self && m->is_fresh && m->kind == MEMBER_DATABASE &&
+           m->status.backup_sum != p->core->config.backup_sum;
+}
+
+static bool
+do_members_agree(const struct picture *p)
+{
+    for (size_t i = 0; i < p->n; i++) {
+        if (awaits_update(p, &p->members[i])) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool
@@ -66,7 +94,8 @@ choose_runner(const struct picture *p, bool needs_primary, enum backup_kind kind
         /* The drill of an earlier version can write into the live server's tablespaces. */
         const bool is_safe = kind != BACKUP_DRILL || m->status.level_highest >= LEVEL_POSITION;
 
-        if (is_safe && is_fit_standby(p, m) && (best == NULL || m->replay_lag < best->replay_lag)) {
+        if (is_safe && is_fit_standby(p, m) && !awaits_update(p, m) &&
+            (best == NULL || m->replay_lag < best->replay_lag)) {
             best = m;
         }
     }
@@ -172,7 +201,11 @@ backup_lead(const struct picture *p, const struct backup_primary *me, struct bac
         /* Nothing behind the hole that this primary has inherited can be restored until then. */
         const bool is_urgent = p->core->pg.has_archive_hole && r->reign != (int64_t)s->reign &&
                                r->results[TOPIC_BACKUP].n_failures == 0;
-        const enum backup_kind kind = is_urgent ? BACKUP_INCR : kind_due(me->plan, r, now_s);
+        /* The first backup is the primary's own, and the archive waits for it. */
+        const bool may_begin = r->sysid == 0 || do_members_agree(p);
+        const enum backup_kind kind = is_urgent   ? BACKUP_INCR
+                                      : may_begin ? kind_due(me->plan, r, now_s)
+                                                  : BACKUP_NONE;
         const bool is_unasked = kind == BACKUP_DRILL && me->plan->is_drill_unasked;
 
         /* During an update, a primary of the earlier version could take the job over. */

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define RETURN_MS 30000 /* within which a member that was stopped in order is expected back */
+
 /* Each function here gets a step of no kind with a schedule that is due, and may give it one. */
 
 static int64_t
@@ -53,6 +55,21 @@ rank(const struct picture *p, const struct schedule *s)
     return p->leader != NULL && strcmp(p->leader->address, s->member) == 0 ? 2 : 1;
 }
 
+/* An update stops one member after the other, and a restart beside it would take a second one. */
+static bool
+is_a_member_being_replaced(const struct picture *p)
+{
+    for (size_t i = 0; i < p->n; i++) {
+        const struct picture_member *m = &p->members[i];
+
+        if (!m->is_self && m->is_known && m->age_ms < RETURN_MS &&
+            (m->status.awaits_turn || m->status.is_stopping)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Why `own` is not next, or NULL. A member that is away, or a switchover that has no candidate,
  * holds nobody up. */
 static const char *
@@ -65,6 +82,9 @@ why_not_its_turn(const struct picture *p,
     }
     if (p->leader == NULL) {
         return "there was no primary";
+    }
+    if (own->phase == SCHEDULE_WAITING && is_a_member_being_replaced(p)) {
+        return "another member was being stopped";
     }
     for (size_t i = 0; own->phase == SCHEDULE_WAITING && i < facts->n; i++) {
         const struct schedule *s = &facts->all[i];

@@ -84,6 +84,7 @@ struct core_config {
     bool awaits_move;        /* no state was loaded, and nobody is heard: hactl members move */
     bool is_standby_of;      /* STANDBY_OF: a cluster without data begins by following */
     bool has_other_site;     /* that, or HA_OTHER_SITE, has addresses */
+    uint32_t backup_sum;     /* status_fields.def */
     bool is_nofailover;
     bool is_nosync;         /* HA_NOSYNC: no commit waits for this member */
     bool is_noloadbalance;  /* HA_NOLOADBALANCE: no gateway sends reads here */

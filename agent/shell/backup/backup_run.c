@@ -15,8 +15,10 @@
 #include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_tool.h"
+#include "base/crc32c.h"
 #include "base/guardian_marks.h"
 #include "base/lsn.h"
+#include "base/names.h"
 #include "base/path.h"
 #include "base/text.h"
 #include "trust/secrets/key.h"
@@ -122,6 +124,23 @@ spawn(struct backup_run *run, const char *const argv[], int input_fd, struct err
 
     free(env);
     return rc;
+}
+
+uint32_t
+backup_run_sum(const struct config *config)
+{
+    const struct config_backup *c = &config->backup;
+    char **env = pg_child_server_env(config->server_env, "/");
+    uint32_t sum = crc32c(c->port, c->repository, strlen(c->repository));
+
+    /* Added up, because the order of an environment means nothing. */
+    for (char **entry = env; entry != NULL && *entry != NULL; entry++) {
+        if (names_contain("PGBACKREST_*,AWS_*", *entry)) {
+            sum += crc32c(0, *entry, strlen(*entry));
+        }
+    }
+    free(env);
+    return sum != 0 ? sum : 1;
 }
 
 static int

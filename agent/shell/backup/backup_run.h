@@ -40,6 +40,9 @@ void backup_run_start(struct backup_run *run,
                       void (*done)(struct agent *agent, int status));
 void backup_run_kill(struct backup_run *run);
 
+/* Equal on members whose jobs reach the same repository in the same way; never 0. */
+uint32_t backup_run_sum(const struct config *config);
+
 /* The directory that a drill fills and empties. */
 void backup_run_drill_path(const struct config *config, char out[BACKUP_DRILL_PATH_MAX]);
 

@@ -63,6 +63,7 @@ tuning_tell_core(struct agent *agent)
     const struct event changed = {.type = EVENT_CONFIG, .config = config};
 
     *config = agent->config.core;
+    config->backup_sum = agent->core.config.backup_sum; /* no setting changes it */
     /* It is not appointed again, and under either policy it gives back the reign that it holds:
      * while that is neither open nor vacant, not even an operator could move the primary. */
     if (agent->promotion.is_aside) {

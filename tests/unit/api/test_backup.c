@@ -207,10 +207,52 @@ another_system_or_repository_begins_with_a_full_backup(void **state)
     assert_int_equal(refusal_of(record, BACKUP_FULL), REASON_NO_REPOSITORY);
 }
 
+static void
+jobs_wait_until_an_update_has_reached_all_members(void **state)
+{
+    static const struct backup_plan drilled = {.every_s = DAY_S, .drill_every_s = DAY_S};
+
+    (void)state;
+    me.plan = &drilled;
+    core.config.backup_sum = 7;
+    assert_int_equal(lead(4 * HOUR_S), BACKUP_NONE);
+    scene_peer(&core, 2)->status.backup_sum = 7;
+    assert_int_equal(lead(4 * HOUR_S), BACKUP_NONE);
+    assert_int_equal(lead(DAY_S), BACKUP_NONE);
+    scene_peer(&core, 1)->status.backup_sum = 7;
+    assert_int_equal(lead(4 * HOUR_S), BACKUP_DRILL);
+    assert_false(runs_on_primary());
+}
+
+static void
+an_operators_job_goes_to_a_member_that_is_updated(void **state)
+{
+    (void)state;
+    core.config.backup_sum = scene_peer(&core, 2)->status.backup_sum = 7;
+    assert_int_equal(backup_ask(&record, BACKUP_DRILL, NULL), HA_OK);
+    assert_int_equal(lead(4 * HOUR_S), BACKUP_DRILL);
+    assert_string_equal(record.job.runner, SCENE_IPS[2]);
+}
+
+static void
+a_difference_that_lasts_stops_no_backup(void **state)
+{
+    (void)state;
+    core.config.backup_sum = 7;
+    core.started_at = mono_add(core.now, -HOUR_S * 1000);
+    scene_peer(&core, 1)->status.uptime_ms = scene_peer(&core, 2)->status.uptime_ms = 600000;
+    assert_int_equal(lead(DAY_S + 2 * HOUR_S), BACKUP_INCR);
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(jobs_wait_until_an_update_has_reached_all_members,
+                               after_first_backup),
+        cmocka_unit_test_setup(an_operators_job_goes_to_a_member_that_is_updated,
+                               after_first_backup),
+        cmocka_unit_test_setup(a_difference_that_lasts_stops_no_backup, after_first_backup),
         cmocka_unit_test_setup(an_inherited_hole_is_followed_by_one_backup, after_first_backup),
         cmocka_unit_test_setup(each_night_has_one_backup_and_each_week_a_full_one,
                                after_first_backup),

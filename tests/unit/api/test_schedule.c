@@ -296,10 +296,23 @@ times_are_iso_8601(void **state)
     assert_int_equal(timestamp_parse("2027-01-01T00:00", &seconds), TIMESTAMP_LOCAL);
 }
 
+static void
+a_restart_waits_while_another_member_is_replaced(void **state)
+{
+    (void)state;
+    add(SCHEDULE_RESTART, SCENE_IPS[1], "");
+    look_from(1);
+    scene_peer(&core, 2)->status.is_stopping = true;
+    (void)expect(0, SCHEDULE_STEP_NONE, "");
+    scene_peer(&core, 2)->status.is_stopping = false;
+    assert_int_equal(expect(1, SCHEDULE_STEP_RECORD, "").phase, SCHEDULE_BEGUN);
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_restart_waits_while_another_member_is_replaced, empty),
         cmocka_unit_test_setup(every_leader_of_raft_goes_on_where_the_last_one_died, empty),
         cmocka_unit_test_setup(an_operator_who_declares_meanwhile_is_not_overruled, empty),
         cmocka_unit_test_setup(what_cannot_begin_waits_and_is_then_reported, empty),

@@ -167,6 +167,7 @@ a_status(void)
     s.hears = 92;
     s.linked = 93;
     s.heir = 94;
+    s.backup_sum = 95;
     s.cannot_connect = s.was_unreachable = s.stands_back = true;
     s.is_scrubbing = s.is_damage_accepted = s.is_fresh_by_env = true;
     return s;
@@ -286,6 +287,7 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.hears = m.status.linked = m.status.heir = 0;
             m.status.cannot_connect = m.status.was_unreachable = m.status.stands_back = false;
             m.status.is_fresh_by_env = false;
+            m.status.backup_sum = 0;
             m.status.heard_reign = m.status.heard_lsn = 0;
             m.status.wal_digest = (struct wal_digest){0};
             m.status.unasked = m.status.unasked_lsn = m.status.answered_lsn = 0;
