@@ -30,6 +30,7 @@ static const struct {
     [HAPPENED_RESUMED] = {"resumed", LOG_LEVEL_INFO},
     [HAPPENED_BACKUP_DONE] = {"backup_done", LOG_LEVEL_INFO},
     [HAPPENED_BACKUP_FAILED] = {"backup_failed", LOG_LEVEL_ERROR},
+    [HAPPENED_POLICY_WEAKENED] = {"policy_weakened", LOG_LEVEL_WARN},
     [HAPPENED_ROLE_CHANGE] = {"role_change", LOG_LEVEL_INFO},
     [HAPPENED_MAJORITY_LOST] = {"majority_lost", LOG_LEVEL_ERROR},
     [HAPPENED_MAJORITY_BACK] = {"majority_back", LOG_LEVEL_INFO},

@@ -36,6 +36,7 @@ enum cluster_event_kind {
     HAPPENED_RESUMED,
     HAPPENED_BACKUP_DONE,
     HAPPENED_BACKUP_FAILED,
+    HAPPENED_POLICY_WEAKENED,
     /* These are about the member that reports them. */
     HAPPENED_ROLE_CHANGE,
     HAPPENED_MAJORITY_LOST,

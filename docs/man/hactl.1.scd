@@ -148,6 +148,9 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 	*--tail* N
 		only the last N
 
+	*--weakened* TEXT
+		record an event policy\_weakened instead, as a deployment does
+
 	Example: hactl events *--tail* 20
 
 *log*
@@ -857,10 +860,10 @@ All verbs take these. A verb refuses any other option that is not listed with it
 	A client certificate, and its key unless that is in the same file. With the cluster
 	secret, hactl makes one by itself when an agent demands it.
 
-*HACTL_AS*, *HACTL_START*, *HACTL_SERVICE*
-	For scripts that run hactl: the command that an operator types instead of
-	_hactl_, the one that starts a node again (its address follows), and the service of
-	systemd that runs the agents (docker). Only the printed advice uses them.
+*HACTL_AS*, *HACTL_START*, *HACTL_SERVICE*, *HACTL_CAUSE*
+	For the advice that hactl prints in scripts: the command that an operator types instead
+	of _hactl_, the one that starts a node again (its address follows), the service of
+	systemd that runs the agents (docker), and a hint that replaces these two.
 
 *HACTL_PLANNED*, *HACTL_CONSENT_UNTIL*
 	_deploy/hawser_ sets them for its job. *declare* is no consent to lose commits if the

@@ -191,6 +191,7 @@ environment_words(struct advice_words *out)
     out->hactl = hactl == NULL ? "hactl" : hactl;
     out->start = get("HACTL_START");
     out->service = get("HACTL_SERVICE");
+    out->cause = get("HACTL_CAUSE");
 }
 
 int

@@ -91,6 +91,7 @@ struct options {
     const char *role; /* --role, or NULL */
     const char *node; /* --node, or NULL */
     const char *tail; /* --tail, or NULL */
+    const char *weakened;
     bool is_following;
     bool with_postgres;
     const char *member;

@@ -193,6 +193,7 @@ static const struct option_row ROWS[] = {
     {"follow", 'f', NULL, SOME, IN(is_following), "keep printing new lines"},
     {"node", 0, "NODE", SOME, IN(node), "ask the agent of this member only"},
     {"tail", 0, "N", SOME, IN(tail), "only the last N"},
+    {"weakened", 0, "TEXT", SOME, IN(weakened), "record an event policy_weakened instead, as a deployment does"},
     {"postgres", 0, NULL, SOME, IN(with_postgres), "with the last 500 lines of each PostgreSQL; they quote statements and data, so this needs the operator's secret"},
 
     {"candidate", 0, "NODE", SOME, IN(candidate), "the member that takes over"},

@@ -48,6 +48,22 @@ first_shown(const json_t *records, size_t tail)
     return json_array_size(records) > tail ? json_array_size(records) - tail : 0;
 }
 
+static enum exit_status
+announce(struct context *c)
+{
+    struct change ch;
+    enum exit_status status = change_init(&ch, c);
+
+    if (status != EXIT_YES) {
+        return status;
+    }
+    json_t *body = json_pack("{s:s}", "weakened", c->options.weakened);
+
+    status = change_post(&ch, "/hawser/events", body);
+    json_decref(body);
+    return change_report(&ch, status, "the event is recorded");
+}
+
 enum exit_status
 verb_events(struct context *c)
 {
@@ -55,8 +71,8 @@ verb_events(struct context *c)
     size_t tail;
     enum exit_status status = prepare(c, &tail);
 
-    if (status != EXIT_YES) {
-        return status;
+    if (status != EXIT_YES || c->options.weakened != NULL) {
+        return status != EXIT_YES ? status : announce(c);
     }
     client_ask_all(&c->agents, "/hawser/events", &answers);
     json_t *story = story_of_events(&answers);

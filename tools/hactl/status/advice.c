@@ -24,7 +24,9 @@ print_start(const json_t *advice, const char *text, const struct advice_words *w
     const json_t *absent = json_object_get(advice, "absent");
     const char *first = json_string_value(json_array_get(absent, 0));
 
-    if (words->start != NULL && first != NULL) {
+    if (words->cause != NULL) {
+        (void)fprintf(to, "%s (%s)", text, words->cause);
+    } else if (words->start != NULL && first != NULL) {
         (void)fprintf(
             to, "If %s runs, check its network; else type: %s %s", first, words->start, first);
     } else {
