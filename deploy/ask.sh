@@ -24,10 +24,11 @@ agents_url() {
 # What hactl tells to type works on each node that runs a database.
 ask_agents() {
     local id url as="HACTL_AS=docker exec \$(docker ps -qf name='/${STACK}_database\\.') hactl"
+    local cause="HACTL_CAUSE=${swarm[explains]:+the cause is below}"
     url=$(agents_url)
     if ! needs_certificate; then
-        in_twin /dev/null "HA_URL=$url" "$as" "$@" && return "$twin_status"
-        docker run --rm -e HA_URL="$url" -e "$as" "$HAWSER_DATABASE_IMAGE" "$@"
+        in_twin /dev/null "HA_URL=$url" "$as" "$cause" "$@" && return "$twin_status"
+        docker run --rm -e HA_URL="$url" -e "$as" -e "$cause" "$HAWSER_DATABASE_IMAGE" "$@"
         return
     fi
     id=$(member_here)
@@ -35,7 +36,7 @@ ask_agents() {
         say "HA_HTTP_CLIENT_CERT=required: no member runs on this node now; allowed: a manager that runs one" >&2
         return 3
     fi
-    docker exec -e "$as" ${HA_NODE_LABELS:+-e HA_NODE_LABELS -e HA_MEMBERS -e HACTL_PLANNED} \
+    docker exec -e "$as" -e "$cause" ${HA_NODE_LABELS:+-e HA_NODE_LABELS -e HA_MEMBERS -e HACTL_PLANNED} \
         ${only_agent:+-e "HA_URL=${url/http:/https:}"} "$id" "$@"
 }
 
@@ -80,14 +81,17 @@ declare_from_member() {
     done
 }
 
-# The Swarm is asked only if the file and this node lead to no agent.
+# A Swarm without a leader holds the status up only if the file and this node lead to no agent.
 show_status() {
-    local status=0 asking
+    local status=0 asking surveying
+    survey 2 &
+    surveying=$!
     ask_agents hactl status >"$scratch/said" 2>"$scratch/unsaid" &
     asking=$!
     see_status || true
     wait "$asking" || status=$?
-    if ! contains "$status" 0 1 5 && add_swarm 0; then
+    ! wait "$surveying" || judge_survey
+    if { ! contains "$status" 0 1 5 && add_swarm 0; } || [ -n "${swarm[explains]:-}" ]; then
         doing "asking the agents"
         status=0
         ask_agents hactl status >"$scratch/said" 2>"$scratch/unsaid" || status=$?
@@ -96,6 +100,7 @@ show_status() {
     doing ''
     cat "$scratch/unsaid" >&2
     cat "$scratch/said"
+    [ -z "${swarm[warning]:-}" ] || echo "${swarm[warning]}"
     tell_drift_of_file
     return "$status"
 }
@@ -106,7 +111,7 @@ upgrade() {
     local id terminal=()
     local typed="hactl upgrade${*:+ $*}"
     # A task that is replaced meanwhile would undo it.
-    [ $# -eq 0 ] || contains --undo "$@" || wait_updated "${STACK}_database"
+    [ $# -eq 0 ] || contains --undo "$@" || takes_rollback=1 wait_updated "${STACK}_database"
     id=$(member_here)
     [ -n "$id" ] || die "no member runs on this node; on one that runs a database, type:" \
         "docker exec -it \$(docker ps -qf name='/${STACK}_database\\.') $typed"

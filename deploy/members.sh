@@ -74,10 +74,10 @@ offer_rotation() {
 # A script may have a terminal at which nobody sits, and 0.2.0 asked nothing. So silence lets the
 # deployment go on, which removes no volume.
 confirm_loss() {
-    local answer until=$((SECONDS + ANSWER_SECONDS))
-    [[ -n $loss && -z $force && -t 0 && -t 2 ]] || return 0
+    local answer until=$((SECONDS + ANSWER_SECONDS)) what=${loss:+change the members}
+    [[ -n $loss${plan[weakening]:-} && -z $force && -t 0 && -t 2 ]] || return 0
     doing ''
-    printf 'Really change the members? Without an answer this goes on in %s s. [y/N] ' "$ANSWER_SECONDS" >&2
+    printf 'Really %s? Without an answer this goes on in %s s. [y/N] ' "${what:-deploy}" "$ANSWER_SECONDS" >&2
     # SIGTTIN would stop a job in the background.
     if answer=$(trap '' TTIN; read -r -t "$ANSWER_SECONDS" 2>/dev/null && echo "$REPLY"); then
         [[ $answer = [yY]* ]] || die "aborted; nothing was changed"

@@ -31,12 +31,12 @@ has_new_image() {
     ! contains "$wanted" "$had" "${had%@*}" "${had%:latest*}"
 }
 
-# A deployment tries only what is new: it may be the answer to a lost node, and must not wait for that.
+# A deployment tries only what is new or restarts: it may be the answer to a lost node, and must not wait for that.
 begin_probes() {
     local kind name command
     for kind in database $(gateways); do
         [[ ${words[0]} = check || -n $has_other_members || ($kind = database && ${#new_ports[@]} -gt 0) ]] ||
-            has_new_image "$kind" || continue
+            has_new_image "$kind" || will_start "$kind" || { [ "$kind" = database ] && will_start witness; } || continue
         name=${STACK}_check_$$_$kind command=("$(image_of "$kind")" -c true)
         [ "$kind" != database ] || command=(--mount 'type=bind,source=/lib,target=/node-lib,readonly'
             "$HAWSER_DATABASE_IMAGE" -c "$PROBE" sh "${new_ports[@]#*=}")
@@ -44,6 +44,23 @@ begin_probes() {
         docker service create --detach --no-resolve-image --name "$name" --mode global --network host \
             --restart-condition none --no-healthcheck --read-only --user 65534 --entrypoint sh \
             "${command[@]}" >/dev/null || no_answer
+    done
+}
+
+# Swarm rejects a task whose node lacks a directory. These have a probe of their own, which hides no other answer.
+begin_probes_of_mounts() {
+    local kind name path options
+    for kind in database witness $(gateways); do
+        [ -n "${plan[mounts.$kind]:-}" ] || continue
+        [ "${words[0]}" = check ] || will_start "$kind" || continue
+        name=${STACK}_check_$$_${kind}_mounts options=()
+        while IFS= read -r path; do
+            options+=(--mount "type=bind,\"source=${path//\"/\"\"}\",target=/mnt/${#options[@]},readonly")
+        done <<<"${plan[mounts.$kind]}"
+        probes[$name]=$kind
+        docker service create --detach --no-resolve-image --name "$name" --mode global --restart-condition none \
+            --network host --no-healthcheck --read-only --user 65534 --entrypoint true "${options[@]}" \
+            "$HAWSER_DATABASE_IMAGE" >/dev/null || no_answer
     done
 }
 
@@ -55,12 +72,26 @@ judge_probes() {
             sleep 0.3
         done
         while IFS='|' read -r state node error; do
-            [[ $state = Complete* ]] || judge_node "${probes[$name]}" "$node" "$error"
+            if [[ $name = *_mounts ]]; then
+                [[ $state != @(Rejected|Failed)* ]] || judge_mounts "${probes[$name]}" "$node" "$error"
+            elif [[ $state != Complete* ]]; then
+                judge_node "${probes[$name]}" "$node" "$error"
+            fi
         done < <(sort -u -t '|' -k 2,2 <<<"$tasks")
     done
 }
 
-# What a running stack has lived with is only a note, and so is what concerns a node without a database.
+judge_mounts() {
+    local needing="$PRIMARY_IP $REPLICAS_IP $READER_IPS" tell=fault
+    [ "$1" != witness ] || needing=${WITNESS_IPS:-}
+    will_start "$1" || tell=warn
+    # shellcheck disable=SC2086 # one word an address
+    ! contains "$(node_address "$2")" ${needing//,/ } || [[ $3 = *'No such image'* ]] ||
+        "$tell" "$2 cannot start a task of ${STACK}_$1. Swarm says: $3"
+}
+
+# What a running stack has lived with is only a note until its tasks restart, and so is what concerns a node
+# without a member.
 judge_node() {
     local kind=$1 node=$2 address answer tell=fault
     address=$(node_address "$node")
@@ -68,7 +99,10 @@ judge_node() {
     contains "$address" "$PRIMARY_IP" ${REPLICAS_IP//,/ } ${READER_IPS//,/ } || tell=warn
     if [[ $3 = *'No such image'* ]]; then
         # shellcheck disable=SC2046 # one word an address
-        has_new_image "$kind" || ! contains "$address" $(running_members) || tell=warn
+        [ "$kind" != database ] || ! will_start witness || ! contains "$address" $(sorted "${WITNESS_IPS:-}") || tell=fault
+        # shellcheck disable=SC2046 # one word an address
+        has_new_image "$kind" || { will_start "$kind" && [[ -n ${seen[head]:-} && -z $force ]]; } ||
+            ! contains "$address" $(running_members) || tell=warn
         tell_missing_image "$(image_of "$kind")"
     elif [[ $3 =~ exit\ \(([0-9]+)\) ]] && answer=$((BASH_REMATCH[1] - 64)) &&
         ((answer >= 0 && answer < 64 && answer % 32 <= ${#new_ports[@]})); then
@@ -164,14 +198,14 @@ send_files() {
 }
 
 distribute() {
-    local node address state role kind self all others=() images=()
+    local node address state role kind self all others=() images=() left_out=()
     ask_swarm || need_manager
     self=$(docker info --format '{{.Name}}')
     all=$(docker node ls --format '{{.Hostname}} {{.Status}} {{.ManagerStatus}}')
     doing "trying SSH"
     while read -r node state role; do
         if [ "$state" != Ready ]; then
-            warn "$node is down; repeat this command when it is back"
+            grep -q "^$node Ready" <<<"$all" || left_out+=("$node") # it may have joined anew
         elif [ "$node" != "$self" ]; then
             address=$(node_address "$node")
             ! check_ssh "$node" "$address" fault || others+=("$node $address $role")
@@ -189,4 +223,6 @@ distribute() {
         send_images "$node" "$address" "${images[@]}"
         [ -z "$role" ] || send_files "$node" "$address"
     done
+    [ ${#left_out[@]} -eq 0 ] ||
+        die "these nodes are down, and got nothing: ${left_out[*]}; repeat this command when they are back"
 }

@@ -4,10 +4,23 @@
 # The job `declare` counts only when it names another primary than at its last run, because Swarm repeats it
 # on each node that returns. So a primary that has moved since is brought back from here, by a switchover
 # that needs a serving primary and is no consent to lose commits (docs/internals/protocol.md, "The gate").
+# Under HA_FAILOVER=auto it stays where it is.
 # shellcheck disable=SC2154,SC2034
 
 PRIMARY_SECONDS=600
 OBSTACLE_SECONDS=30 # more than a task needs to restart
+takes_any_primary=''
+
+# Whether the deployment before has declared the same primary, to its end. Without the job, only the file tells.
+is_primary_repeated() (
+    if needs_certificate; then
+        [ "$(print_deployed 2>/dev/null)" = "${kept%$'\n'}" ]
+    else
+        find_news
+        [ -n "$is_said" ] || { is_declared && [[ $(ask_service "${STACK}_declare" \
+            '{{.Spec.TaskTemplate.ContainerSpec.Args}}') = "[declare $PRIMARY_IP --number ${HA_DECLARATION:-0} "* ]]; }
+    fi
+)
 
 # A deployment that began beside a serving primary agrees to no loss. Only that primary's own agent knows
 # that it serves: the others count on a lost one until its lease ends.
@@ -17,9 +30,18 @@ look_before() {
     [ -n "${running[PRIMARY_IP]:-}" ] || return 0
     [ -n "$has_other_members" ] || see_status || true
     head=${seen[head]:-}
-    [[ -n $head && $head != "$PRIMARY_IP" ]] || return 0
-    refuse_lower_number
-    say "note: the primary is $head now, and a deployment moves it to $PRIMARY_IP" >&2
+    [ "$head" != "$PRIMARY_IP" ] || return 0
+    if [[ ${seen[declaration.failover]:-} = auto && ${running[HA_FAILOVER]:-} = "${HA_FAILOVER:-declared}" &&
+        -z $has_other_members ]] && is_primary_repeated; then
+        takes_any_primary=1
+    fi
+    [ -n "$head" ] || return 0
+    if [ -n "$takes_any_primary" ]; then
+        say "note: the primary is $head now, and stays it; to move it: $(me declare "$PRIMARY_IP")" >&2
+    else
+        refuse_lower_number
+        say "note: the primary is $head now, and a deployment moves it to $PRIMARY_IP" >&2
+    fi
     if (only_agent=$head; see_status || true; [ -n "${seen[head]:-}" ]); then HACTL_PLANNED=1; fi
 }
 
@@ -75,6 +97,7 @@ wait_for_primary() {
     doing "waiting for $PRIMARY_IP to be the primary"
     while see_status || true; learn_cluster
         [ "${seen[head]:-} ${seen[declaration.primary]:-}" != "$PRIMARY_IP $PRIMARY_IP" ]; do
+        [[ -z $takes_any_primary || -z ${seen[head]:-} ]] || return 0
         [[ -z ${seen[notice.command]:-} || -n ${seen[head]:-} ]] || give_up_primary "the members have other addresses"
         # The first primary may have hours of init scripts or of a copy before it.
         [[ -n $wait || -z ${seen[is_founder]:-} ]] || return 0
@@ -106,7 +129,7 @@ tell_cluster() {
             say "note: $(with_line "$name=$wanted"), but the cluster has ${seen[$key]}. If that outlasts the update," \
                 "a setting overrides the file: hactl settings unset $name" >&2
     done
-    say "primary $PRIMARY_IP${seen[replicas]+, replicas ${seen[replicas]:-none}}${seen[readers]:+, readers ${seen[readers]}}${seen[declaration.failover]:+, failover ${seen[declaration.failover]}}"
+    say "primary ${seen[head]:-$PRIMARY_IP}${seen[replicas]+, replicas ${seen[replicas]:-none}}${seen[readers]:+, readers ${seen[readers]}}${seen[declaration.failover]:+, failover ${seen[declaration.failover]}}"
     if [ -z "${seen[head]}" ]; then
         say "it does not serve yet: $(me status)"
     elif [ "${seen[site.role]}" = standby ]; then
@@ -134,5 +157,5 @@ declare_primary() {
     doing "waiting for $address to be the primary"
     as_operator declare "$address" --force --wait --timeout $PRIMARY_SECONDS ||
         die "$address is not the primary: $(me status)"
-    say "declared $address; write it into ${env_file##*/} too, or the next deployment reverts it"
+    say "declared $address; write it into ${env_file##*/} too, or a later deployment can revert it"
 }

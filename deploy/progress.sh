@@ -6,10 +6,16 @@ doing() { echo "${*//$'\n'/ }" >&7; }
 
 # A terminal gets each text once, and then only a clock, which the next line overwrites.
 show_progress() {
-    local text='' shown='' line next=$((SECONDS + 2))
+    local text='' shown='' begun='' line next=$((SECONDS + 2))
     trap '' INT
     while :; do
-        if IFS= read -r -t 0.5 line; then text=$line; elif [ $? -le 128 ]; then return; fi
+        if IFS= read -r -t 0.5 line; then
+            text=$begun$line begun=''
+        elif [ $? -le 128 ]; then
+            return
+        else
+            begun+=$line # the time can run out in the middle of a line
+        fi
         [ "$text" != end ] || return 0
         [[ -n $text && $SECONDS -ge $next ]] || continue
         next=$((SECONDS + 2))

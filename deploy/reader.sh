@@ -36,6 +36,8 @@ ask_reader() {
         preset) preset[${text%%=*}]=${text#*=} ;;
         extra) extra[${text%%=*}]=${text#*=} ;;
         seen) seen[${text%%=*}]=${text#*=} ;;
+        swarm) swarm[${text%%=*}]+=${swarm[${text%%=*}]:+$'\n'}${text#*=} ;;
+        kept) kept+=$text$'\n' ;;
         label) tags+=("$text") ;;
         port) new_ports+=("$text") ;;
         gateway) gateway=$text ;;

@@ -1,12 +1,12 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: deploying one service after the other. `docker stack deploy` updates all
 # services of its files at the same time, and leaves those alone that are not in them.
-# shellcheck disable=SC2154
+# shellcheck disable=SC2154,SC2034
 
 UPDATE_SECONDS=1800
 
 # Whether each task of the service $1 is as the service says now. It must run too, unless $2 is `any`:
-# a gateway may wait for a node that is off.
+# a gateway may wait for a node that is off. With `takes_rollback`, the update is an earlier command's.
 is_updated() {
     local spec='{{.ForceUpdate}} {{len .Networks}} {{with .ContainerSpec}}{{.Image}} {{.Env}}
         {{- range .Secrets}} {{.SecretName}}={{.File.Name}}{{end}}{{range .Configs}} {{.ConfigName}}{{end}}
@@ -22,19 +22,29 @@ is_updated() {
     done
     state=$(docker service inspect --format '{{if .UpdateStatus}}{{.UpdateStatus.State}}{{end}}' "$1") ||
         return 1
-    [ "$state" != paused ] || die "Swarm has paused the update of $1, because a task did not start:" \
-        "$(me logs "${1#"${STACK}"_}"); correct that, and repeat this command"
-    [ -n "$is_done" ] && [ "$state" != updating ]
+    if [[ $state = *paused ]]; then
+        tell_failure "$1"
+        die "Swarm has paused the update of $1, because a task did not start; correct that, and deploy again"
+    elif [[ $state = rollback_completed && -z ${takes_rollback:-} ]]; then
+        tell_failure "$1"
+        die "a task of $1 did not start, so Swarm has gone back to what ran; correct that, and deploy again"
+    fi
+    [[ -n $is_done && $state != @(updating|rollback_started) ]]
 }
 
 wait_updated() {
-    local until=$((SECONDS + UPDATE_SECONDS))
+    local until=$((SECONDS + UPDATE_SECONDS)) look_at=$SECONDS
     ! is_updated "$@" || return 0
     say "waiting until all tasks of $1 are replaced"
     doing "Swarm updates $1"
     until is_updated "$@"; do
         [ "$SECONDS" -lt "$until" ] ||
             die "the update of $1 has not ended: docker service ps $1; repeat this command to go on waiting"
+        # Swarm waits without end for a task that is pending.
+        if [ "$SECONDS" -ge "$look_at" ]; then
+            if see_tasks && [ -n "${swarm[pending]:-}" ]; then end_if_blocked; else blocked_since=''; fi
+            look_at=$((SECONDS + 10))
+        fi
         meanwhile 1
     done
 }

@@ -77,14 +77,15 @@ begin_trials_of_certificates() {
     done <<<"$(nodes | sort -u)"
 }
 
-# A deployment tries only what is new: it may be the answer to a lost node, and must not wait for that.
+# A deployment tries only what is new or restarts: it may be the answer to a lost node, and must not wait for that.
 check_in_tasks() {
     [ -z "$has_new_secret" ] || begin_trial_of_secrets
     if [ -n "${HA_TLS_DIR:-}" ] &&
-        [[ ${words[0]} = check || -z ${running[HA_TLS_CA_FILE]:-} ]]; then
+        { [[ ${words[0]} = check || -z ${running[HA_TLS_CA_FILE]:-} ]] || will_start database; }; then
         begin_trials_of_certificates
     fi
     begin_probes
+    begin_probes_of_mounts
     judge_probes
     wait_for_trials
 }

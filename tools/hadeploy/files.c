@@ -147,6 +147,7 @@ read_env(const char *path, struct envfile f, json_t *lines)
 
         if (is_extra(name, lists)) {
             TELL("extra %s=%s", name, json_string_value(value));
+            keep_variable(name, json_string_value(value));
         } else {
             FAULT(path, line, "%s", about_unknown(name));
         }

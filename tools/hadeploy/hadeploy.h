@@ -35,6 +35,9 @@ char *format(const char *fmt, ...) HA_PRINTF(1, 2);
 const char *get(const char *name);
 void set(const char *name, const char *value);
 
+/* Its row in variables.def, or NULL. */
+const struct config_variable *row_of(const char *name);
+
 /* The items of a list with commas or blanks, and a NULL. */
 char **items(const char *list);
 
@@ -76,5 +79,76 @@ void check_connections(const char *conf_file);
 /* From `nodes`, lines of "name address label-of-database", and `labels`, of "node name=value". */
 bool find_members(void);
 void find_labels(void);
+
+/* Whether a variable's value must not be shown or kept. */
+bool may_be_secret(const char *name, const char *value);
+
+/* Writes the record of one line of the file that the Swarm keeps. */
+void keep_variable(const char *name, const char *value);
+/* The same for each variable of variables.def that has a value now. */
+void keep_settable(void);
+
+/* Compose files with a NUL behind each. NULL after a fault. */
+json_t *compose_read(const char *at, const char *end);
+
+/* Facts are texts by name: the variables, "image", "mount TARGET", "port NUMBER" and the like. */
+json_t *facts_of_compose(const json_t *stack, const json_t *service);
+/* What cannot be compared is taken from `wanted`. From `resolve` and `digests.IMAGE`. */
+json_t *facts_of_swarm(const json_t *spec, const json_t *wanted);
+/* Its keys are the names of those that differ. */
+json_t *facts_changed(json_t *had, json_t *wanted);
+const char *facts_form(const json_t *service);
+/* "" for none. Unlike picture_text(), it takes a name with dots. */
+const char *fact(const json_t *facts, const char *name);
+
+/* What the change of that fact gives up, as the predicate of a sentence; NULL = nothing. */
+const char *policy_weakening(const char *name, const json_t *had, const json_t *wanted);
+
+#define GATEWAYS "pgpool pgbouncer haproxy"
+#define ABSENCES_MAX 128
+
+/* What `docker inspect` says of the stack; NULL where Docker has not answered. */
+struct swarm {
+    json_t *services;
+    json_t *nodes;
+    json_t *tasks;
+};
+
+enum absence_kind {
+    ABSENCE_NONE = 0,
+    ABSENCE_COMING,
+    ABSENCE_LOST, /* its machine */
+    ABSENCE_HELD, /* by an operator */
+    ABSENCE_REJECTED,
+    ABSENCE_FAILS,
+};
+
+/* Whether a member or a gateway runs, and why not. */
+struct absence {
+    enum absence_kind kind;
+    const char *who;
+    const char *address; /* NULL for a gateway */
+    const char *cause;
+    const char *cure; /* a command, a page, or "" */
+    int64_t exit_status;
+    bool is_voter;
+    bool is_database;
+    bool is_pending;
+};
+
+/* Three answers with a NUL behind each. Returns what follows them. */
+const char *swarm_read(struct swarm *swarm, const char *at, const char *end);
+/* `name` is without the stack's. NULL if there is none. */
+const json_t *swarm_service(const struct swarm *swarm, const char *name);
+
+/* One entry for each, also for those that run. */
+size_t absent_members(const struct swarm *swarm, struct absence out[ABSENCES_MAX]);
+size_t
+absent_gateways(const struct swarm *swarm, const char *name, struct absence out[ABSENCES_MAX]);
+
+/* These two write records "swarm KEY=line", of which deploy/plan.sh has the list. */
+void tell_tasks(const struct swarm *swarm);
+/* From `verb`, `kept`, `head` (the primary that serves) and `answering` (addresses of agents). */
+void tell_plan(const struct swarm *swarm, const json_t *stack);
 
 #endif

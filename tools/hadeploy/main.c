@@ -177,12 +177,14 @@ main(int argc, char **argv)
     static char input[16 << 20];
     char *const end = input + fread(input, 1, sizeof input - 2, stdin);
     char *at = input;
+    struct swarm swarm;
 
     (void)clearenv();
     for (; at < end && *at != '\0'; at += strlen(at) + 1) {
         (void)putenv(at);
     }
-    if (at++ >= end || !feof(stdin) || !matches(verb, "^(files|members|labels|room|status)$")) {
+    if (at++ >= end || !feof(stdin) ||
+        !matches(verb, "^(files|members|labels|room|status|tasks|plan)$")) {
         (void)fputs("hadeploy: it is run by deploy/hawser, with less than 16 MB of files\n",
                     stderr);
         return 2;
@@ -190,11 +192,17 @@ main(int argc, char **argv)
     if (strcmp(verb, "files") == 0) {
         read_files(at, (size_t)(end - at));
         check_values();
+        keep_settable();
     } else if (strcmp(verb, "room") == 0) {
         check_others_ports();
         check_connections(at);
     } else if (strcmp(verb, "status") == 0) {
         pick(json_loads(at, 0, NULL));
+    } else if (strcmp(verb, "tasks") == 0) {
+        (void)swarm_read(&swarm, at, end);
+        tell_tasks(&swarm);
+    } else if (strcmp(verb, "plan") == 0) {
+        tell_plan(&swarm, compose_read(swarm_read(&swarm, at, end), end));
     } else if (find_members() && strcmp(verb, "labels") == 0) {
         find_labels();
     }

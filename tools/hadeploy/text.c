@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/config/config.h"
 #include "agent/config/config_value.h"
 #include "base/names.h"
 #include "base/text.h"
@@ -53,6 +54,19 @@ set(const char *name, const char *value)
 {
     (void)setenv(name, value, 1);
     TELL("set %s=%s", name, value);
+}
+
+const struct config_variable *
+row_of(const char *name)
+{
+    size_t n;
+
+    for (const struct config_variable *v = config_variables(&n); n > 0; n--, v++) {
+        if (strcmp(v->name, name) == 0) {
+            return v;
+        }
+    }
+    return NULL;
 }
 
 char **

@@ -26,6 +26,29 @@ def a_repeated_file_brings_its_primary_back_by_a_switchover():
         if got != 0 or wanted not in said)
 
 
+def under_auto_a_repeated_primary_leaves_the_cluster_alone():
+    auto = TWO + "HA_FAILOVER=auto\n"
+    stack = RUNNING | {"SETTINGS": auto, "SERVICES": THERE["SERVICES"] + "hawser_declare\n"}
+    for status in cluster(2), cluster(2, silent=1):
+        got, said = hawser_on_a_swarm(auto, "deploy", **stack, JSON=status,
+                                      AFTER=status,
+                                      ARGS="[declare 192.0.2.11 --number 0 --wait]")
+        if got != 0 or "switchover" in said or "hawser: primary 192.0.2.12" not in said:
+            yield f"{got}: {said[-900:]}"
+    got, said = hawser_on_a_swarm(auto, "deploy", **stack, JSON=cluster(2),
+                                  AFTER=cluster(2), MOVED=cluster(1),
+                                  ARGS="[declare 192.0.2.12 --number 0 --wait]")
+    if got != 0 or SWITCHOVER not in said:
+        yield f"another primary in the file: {got}: {said[-900:]}"
+
+
+def distribute_fails_when_it_leaves_a_node_out():
+    for nodes, status in ("node2 Down\n", 1), ("node1 Down\nnode1 Ready\n", 0):
+        got, said = hawser_on_a_swarm(TWO, "distribute", NODES=nodes)
+        if got != status or ("got nothing: node2" in said) != bool(status):
+            yield f"{nodes}: {got}: {said}"
+
+
 def a_deployment_after_the_loss_is_not_planned():
     """The others still count on the primary, whose own agent is silent."""
     got, said = hawser_on_a_swarm(TWO, "deploy", **RUNNING, JSON=cluster(2), DEAD="192.0.2.12")
@@ -98,6 +121,8 @@ def what_a_node_lacks_stops_only_what_is_new():
 
 
 CHECKS = (a_repeated_file_brings_its_primary_back_by_a_switchover,
+          under_auto_a_repeated_primary_leaves_the_cluster_alone,
+          distribute_fails_when_it_leaves_a_node_out,
           a_deployment_after_the_loss_is_not_planned, a_primary_that_stays_another_is_a_failure,
           status_and_declare_ask_no_swarm, a_question_to_a_lost_leader_is_repeated_aloud,
           a_cluster_that_may_take_hours_to_begin_is_not_waited_for,

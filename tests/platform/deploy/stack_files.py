@@ -24,7 +24,9 @@ DOCKER = """#!/bin/bash
 . tests/platform/deploy/in-image.sh
 case "$1 $2" in
 "node ls") [[ -z ${HANGS:-} || -e $0.hung ]] || { : >"$0.hung"; exec sleep 100; }
-    [ -z "${LOST:-}" ] || { echo "The swarm does not have a leader." >&2; exit 1; } ;;
+    [ -z "${LOST:-}" ] || { echo "The swarm does not have a leader." >&2; exit 1; }
+    [[ $* != *.Status* ]] || printf '%s' "${NODES:-}" ;;
+"info --format") [[ $3 != '{{.Name}}' ]] || echo node1 ;;
 "node inspect")
     cat >/dev/null
     [[ $* != *'range $k, $v := .Spec.Labels'* ]] || { printf '%s' "${LABELS:-}"; exit; }
@@ -39,6 +41,7 @@ case "$1 $2" in
     *.SecretName*.File*) ;;
     *.File.Name*) printf '%s' "${SECRETS:-}" ;;
     *JobIteration*) echo "${RUN:-0}" ;;
+    *.Args*) echo "${ARGS:-}" ;;
     *.Mounts*) echo "${VOLUME:-}" ;;
     *.Image}}\\ *) echo "${IMAGE:-}" ;;
     *.Env*) printf '%s' "${SETTINGS:-}" ;;

@@ -18,7 +18,7 @@ def a_broken_image_stops_at_one_task_and_is_rolled_back(stack, _note, _is_full):
         node.docker("rm", "--volumes", made)
     writers = stack.write()
     writers.wait_acks(labs.boottime_ns())
-    update(stack, "--image", "hawser-database:broken")
+    update(stack, "--update-failure-action", "pause", "--image", "hawser-database:broken")
     wait_update(stack, "paused")
     check(len(stack.writable()) == 1, "one primary goes on")
     stack.manager().docker("service", "update", "--detach", "--rollback", f"{NAME}_database")

@@ -1,0 +1,138 @@
+# shellcheck shell=bash
+# Part of deploy/hawser: what a deployment changes, and what does not run. hadeploy judges both by what Swarm has.
+#
+# Its answers are lines in `swarm`. Of `plan`: change, weakening, danger, awaits, awaits_rollback, overlay,
+# mounts.SERVICE, and the services as new, restarts or stays. Of `tasks`: coming, lost, blocked, pending, warning,
+# explains, failure.SERVICE and log.SERVICE.
+# shellcheck disable=SC2154,SC2034
+
+declare -A swarm=() plan=()
+kept=''            # the variables without secrets
+BLOCKED_SECONDS=45 # more than a task needs to get over one failure
+
+# The hadeploy of an image before 0.4.0 has neither verb.
+can_plan() { [ -n "${preset[HA_CLUSTER_ID]+set}" ]; }
+
+# Writes the stack's services, the nodes and the tasks into a file. $1: the seconds for Swarm's first answer.
+survey() {
+    local ids names tasks
+    printf '\0\0\0' >"$scratch/survey"
+    ids=$(timeout "$1" docker node ls -q) &&
+        names=$(timeout 15 docker service ls --filter "label=com.docker.stack.namespace=$STACK" --format '{{.Name}}') &&
+        [ -n "$names" ] && tasks=$(timeout 15 docker stack ps -q --no-trunc "$STACK") || return
+    # shellcheck disable=SC2086 # one word each
+    {
+        timeout 15 docker service inspect $names && printf '\0' && timeout 15 docker node inspect $ids || return
+        printf '\0'
+        timeout 15 docker inspect --type task $tasks || true # Swarm may have dropped an old one meanwhile
+        printf '\0'
+    } >"$scratch/survey.new"
+    mv "$scratch/survey.new" "$scratch/survey"
+} 2>/dev/null </dev/null
+
+judge_survey() {
+    swarm=()
+    ! can_plan || ask_reader tasks <"$scratch/survey" || no_reading
+}
+see_tasks() { swarm=(); ! can_plan || { survey 15 && judge_survey; }; }
+
+ask_plan() {
+    local file kind key answering='' digests=()
+    survey 15 || true
+    [ ! -s "$scratch/status" ] || see_status || true # no older than Swarm's word
+    for key in "${!seen[@]}"; do [[ $key != answers.* ]] || answering+=" ${key#*.}"; done
+    for kind in database $(gateways); do
+        key=$(image_of "$kind")
+        [[ $key != */* ]] || digests+=("digests.$key=$(docker image inspect --format '{{.RepoDigests}}' "$key" || true)")
+    done
+    swarm=() plan=()
+    ask_reader plan "verb=${words[0]}" "resolve=$resolve" "head=${seen[head]:-}" "answering=$answering" "${digests[@]}" \
+        "kept=$(printf %s "$kept" | base64 -w 0)" \
+        < <(cat "$scratch/survey"; files | while IFS= read -r file; do cat "$file"; printf '\0'; done) || no_reading
+    for key in "${!swarm[@]}"; do plan[$key]=${swarm[$key]}; done
+}
+
+make_plan() {
+    local service
+    can_plan || return 0
+    doing "comparing with what runs"
+    ask_plan
+    if [[ -n ${plan[awaits]:-}${plan[awaits_rollback]:-} && -z $force && ${words[0]} != check ]]; then
+        for service in ${plan[awaits]:-}; do wait_updated "${STACK}_$service" any; done
+        for service in ${plan[awaits_rollback]:-}; do
+            (takes_rollback=1 wait_updated "${STACK}_$service" any) || true # this file may be the cure
+        done
+        ask_plan
+    fi
+    tell_plan >&2
+    if [[ -n ${plan[danger]:-} && -n $force ]]; then
+        warn "${plan[danger]}"
+    elif [ -n "${plan[danger]:-}" ]; then
+        fault "${plan[danger]}. Bring that member back, or remove it; deploy --force goes on all the same"
+    fi
+    end_if_faulty
+}
+
+tell_plan() {
+    local line
+    [ -n "${plan[restarts]:-}${plan[stays]:-}" ] || return 0
+    [ -z "${plan[change]:-}" ] || say "the deployment changes"$'\n  '"${plan[change]//$'\n'/$'\n  '}"
+    if [ -n "${plan[restarts]:-}" ]; then
+        say "these restart, one task at a time: ${plan[restarts]//$'\n'/, }"
+    elif [ -z "$needs_restart" ]; then
+        say "no task restarts"
+    fi
+    [ -z "${plan[new]:-}" ] || say "these are added: ${plan[new]//$'\n'/, }"
+    while IFS= read -r line; do [ -z "$line" ] || warn "the deployment $line"; done <<<"${plan[weakening]:-}"
+}
+
+# shellcheck disable=SC2086 # one word each
+will_start() { contains "$1" ${plan[restarts]:-} ${plan[new]:-}; }
+
+# For files().
+file_of_plan() { [ -z "${plan[overlay]:-}" ] || overlay plan <<<"${plan[overlay]}"; }
+
+# Before any task is replaced, so that a webhook or a hook hears of its own end.
+announce_weakening() {
+    [[ -n ${plan[weakening]:-} && -n ${seen[cluster_id]:-} ]] || return 0
+    doing "recording the event"
+    as_operator events --weakened "a deployment ${plan[weakening]//$'\n'/; }" --timeout 10 >/dev/null 2>&1 ||
+        warn "the agents have recorded no event of that"
+}
+
+# Why the update of the service $1 has failed: Swarm's words, and the last ones of the task.
+tell_failure() {
+    see_tasks || true
+    [ -z "${swarm[failure.$1]:-}" ] || say "Swarm says of $1 ${swarm[failure.$1]}"
+    [ -z "${swarm[log.$1]:-}" ] || timeout 10 docker service logs --raw --tail 5 "${swarm[log.$1]}" || true
+} >&2
+
+# After see_tasks(). Ends the program when something has been unable to start for long enough.
+blocked_since=''
+end_if_blocked() {
+    if [ -z "${swarm[blocked]:-}" ]; then blocked_since=''; else blocked_since=${blocked_since:-$SECONDS}; fi
+    ((SECONDS - ${blocked_since:-$SECONDS} >= BLOCKED_SECONDS)) || return 0
+    echo "${swarm[warning]}" >&2
+    die "the stack is deployed, but not all of it runs"
+}
+
+# A lost machine is only a note: the deployment may be the answer to its loss.
+wait_for_tasks() {
+    local until=$((SECONDS + PRIMARY_SECONDS))
+    doing "waiting for the tasks"
+    until see_tasks && [ -z "${swarm[blocked]:-}${swarm[coming]:-}" ]; do
+        end_if_blocked
+        [ "$SECONDS" -lt "$until" ] || die "not all tasks run: ${swarm[coming]:-Swarm does not answer}"
+        meanwhile 2
+    done
+    [ -z "${swarm[lost]:-}" ] || warn "${swarm[lost]//$'\n'/; }"
+}
+
+# The verb `deployed`. The file is a label of the databases' service, so that a rollback takes it back too.
+print_deployed() {
+    local text
+    text=$(docker service inspect --format '{{index .Spec.Labels "hawser.file"}}' "${STACK}_database") ||
+        die "the Swarm does not run the stack $STACK"
+    [ -n "$text" ] || die "a version before 0.4.0 has deployed $STACK, and has kept no file"
+    base64 -d <<<"$text"
+}

@@ -1,0 +1,72 @@
+/*
+ * The variables of a deployment without secrets, as the Swarm keeps them for the other managers.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/config/config.h"
+#include "base/envfile.h"
+#include "store/document/document_mask.h"
+#include "tools/hadeploy/hadeploy.h"
+
+/* A webhook's URL is often its own credential. Nothing is known of an init script's variables. */
+bool
+may_be_secret(const char *name, const char *value)
+{
+    const size_t size = 8 * strlen(value) + 64;
+    char *masked = malloc(size);
+
+    REQUIRE(masked != NULL, "memory");
+    document_mask_text(value, masked, size);
+    const bool has_its_shape = strcmp(masked, value) != 0;
+
+    free(masked);
+    return has_its_shape || strcmp(name, "HA_WEBHOOK_URL") == 0 ||
+           (row_of(name) == NULL &&
+            (envfile_is_secret(name) || !matches(name, "^(HA|PGBACKREST|WALG|AWS)_")));
+}
+
+/* The first way to write the value that is read back as the same, or NULL. */
+static const char *
+written(const char *name, const char *value)
+{
+    static const char *const QUOTES[] = {"", "'", "\""};
+
+    for (size_t i = matches(value, "^ | $|\\$") ? 1 : 0; i <= HA_COUNT_OF(QUOTES); i++) {
+        const char *quote = QUOTES[i % HA_COUNT_OF(QUOTES)];
+        const char *text = format("%s%s%s", quote, value, quote);
+        char *back = format("%s", text);
+        struct err err;
+
+        if (strpbrk(value, "\r\n") == NULL &&
+            envfile_unquote(back, envfile_is_verbatim(name), &err) == HA_OK &&
+            strcmp(back, value) == 0) {
+            return text;
+        }
+    }
+    return NULL;
+}
+
+void
+keep_variable(const char *name, const char *value)
+{
+    const char *text = may_be_secret(name, value) ? NULL : written(name, value);
+
+    if (text != NULL) {
+        TELL("kept %s=%s", name, text);
+    } else {
+        TELL("kept # %s is left out, because it may be a secret. Set it again here.", name);
+    }
+}
+
+void
+keep_settable(void)
+{
+    size_t n;
+
+    for (const struct config_variable *v = config_variables(&n); n > 0; n--, v++) {
+        if (v->why_not == NULL && *get(v->name) != '\0') {
+            keep_variable(v->name, get(v->name));
+        }
+    }
+}
