@@ -240,7 +240,9 @@ a_difference_that_lasts_stops_no_backup(void **state)
     (void)state;
     core.config.backup_sum = 7;
     core.started_at = mono_add(core.now, -HOUR_S * 1000);
-    scene_peer(&core, 1)->status.uptime_ms = scene_peer(&core, 2)->status.uptime_ms = 600000;
+    for (size_t i = 0; i < core.n_peers; i++) {
+        core.peers[i].status.uptime_ms = 600000;
+    }
     assert_int_equal(lead(DAY_S + 2 * HOUR_S), BACKUP_INCR);
 }
 
