@@ -16,12 +16,11 @@ set_restore_target() {
 
 # For files(). A directory has the same path in a task as on its node.
 file_of_backups() {
-    local port=${HA_BACKUP_PORT:-8432} mounts='' from
-    from=$(yaml_text "${HA_RESTORE_FROM:-}")
+    local port=${HA_BACKUP_PORT:-8432} mounts=''
     [[ ${HA_BACKUP:-} != /* ]] ||
-        mounts+="      - {type: bind, source: $(yaml_text "$HA_BACKUP"), target: $(yaml_text "$HA_BACKUP")}"$'\n'
+        mounts+="      - {type: bind, source: \"$HA_BACKUP\", target: \"$HA_BACKUP\"}"$'\n'
     [[ ${HA_RESTORE_FROM:-} != /* || $HA_RESTORE_FROM = "${HA_BACKUP:-}" ]] ||
-        mounts+="      - {type: bind, source: $from, target: $from, read_only: true}"$'\n'
+        mounts+="      - {type: bind, source: \"$HA_RESTORE_FROM\", target: \"$HA_RESTORE_FROM\", read_only: true}"$'\n'
     [[ ${PGBACKREST_REPO1_TYPE:-} != @(azure|gcs|sftp) ]] || mounts='' # the path is not the node's
     [ -n "${HA_BACKUP:-}$mounts" ] || return 0
     {

@@ -36,10 +36,11 @@ judge_survey() {
 }
 see_tasks() { swarm=(); ! can_plan || { survey 15 && judge_survey; }; }
 
+# With $1, the agents are asked again, so that their word is no older than Swarm's.
 ask_plan() {
     local file kind key answering='' digests=()
     survey 15 || true
-    [ ! -s "$scratch/status" ] || see_status || true # no older than Swarm's word
+    [ -z "$1" ] || see_status || true
     for key in "${!seen[@]}"; do [[ $key != answers.* ]] || answering+=" ${key#*.}"; done
     for kind in database $(gateways); do
         key=$(image_of "$kind")
@@ -56,13 +57,15 @@ make_plan() {
     local service
     can_plan || return 0
     doing "comparing with what runs"
-    ask_plan
+    if [ "${words[0]}" = rotate ]; then ask_plan again; else ask_plan ''; fi
     if [[ -n ${plan[awaits]:-}${plan[awaits_rollback]:-} && -z $force && ${words[0]} != check ]]; then
         for service in ${plan[awaits]:-}; do wait_updated "${STACK}_$service" any; done
         for service in ${plan[awaits_rollback]:-}; do
             (takes_rollback=1 wait_updated "${STACK}_$service" any) || true # this file may be the cure
         done
-        ask_plan
+        ask_plan again
+    elif [ -n "${plan[danger]:-}" ]; then
+        ask_plan again
     fi
     tell_plan >&2
     if [[ -n ${plan[danger]:-} && -n $force ]]; then

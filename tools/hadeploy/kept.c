@@ -9,7 +9,8 @@
 #include "store/document/document_mask.h"
 #include "tools/hadeploy/hadeploy.h"
 
-/* A webhook's URL is often its own credential. Nothing is known of an init script's variables. */
+/* A webhook's URL is often its own credential. Nothing is known of an init script's variables.
+ * HAWSER_SECRETS has only names. */
 bool
 may_be_secret(const char *name, const char *value)
 {
@@ -18,7 +19,7 @@ may_be_secret(const char *name, const char *value)
 
     REQUIRE(masked != NULL, "memory");
     document_mask_text(value, masked, size);
-    const bool has_its_shape = strcmp(masked, value) != 0;
+    const bool has_its_shape = strcmp(masked, value) != 0 && strcmp(name, "HAWSER_SECRETS") != 0;
 
     free(masked);
     return has_its_shape || strcmp(name, "HA_WEBHOOK_URL") == 0 ||

@@ -159,7 +159,8 @@ def no_secret_is_shown_or_kept():
     secrets = {"HA_WEBHOOK_URL": "https://h/s3cret", "AWS_SECRET_ACCESS_KEY": "s3cret",
                "APP_PW": "s3cret", "POSTGRESQL_CONF": "primary_conninfo=password=s3cret"}
     plain = {"HA_INITDB_ENV": "APP_*", "HA_SYNC": "on", "HA_BACKUP": "/a b #c$D",
-             "HA_BACKUP_DRILL_SQL": "SELECT 'a' = 'a'", "AWS_REGION": "eu"}
+             "HA_BACKUP_DRILL_SQL": "SELECT 'a' = 'a'", "AWS_REGION": "eu",
+             "HAWSER_SECRETS": "APP_PASSWORD=app"}
 
     def read_back(text):
         return hadeploy("files", {"env_size": len(text.encode())}, text, "")

@@ -14,7 +14,7 @@ from shared import other, task_ids, wait_gateways
 from stack import labs
 
 CHANGE = {"HA_HOOK_TIMEOUT_MS": 9000}  # it restarts the databases, and nothing else
-DIRECTORY = "/run/back ups,1"  # each node has its own /run
+DIRECTORY = "/run/backups"  # each node has its own /run
 # In the place of `docker`: ends deploy/hawser as Ctrl-C does, after a number of calls or at a word.
 INTERRUPTER = """#!/bin/bash
 echo >>"$0.calls"
