@@ -45,13 +45,13 @@ def a_removal_says_what_is_lost_and_a_script_goes_on():
             yield f"{text}the offer of a rotation: {said[-600:]}"
 
 
-def at_a_terminal(typed, words, before=(1, 2, 3)):
+def at_a_terminal(typed, words, before=(1, 2, 3), **more):
     """-> the exit status, whether it asked, and whether it deployed"""
     keyboard, terminal = os.openpty()
     try:
         os.write(keyboard, typed.encode())
         got, _ = hawser_on_a_swarm(listing(1, 2), *words.split(), terminal=terminal,
-                                   **stack_of(*before))
+                                   **stack_of(*before), **more)
         os.write(terminal, b"\0")
         shown = b""
         while not shown.endswith(b"\0"):
@@ -70,6 +70,22 @@ def a_removal_asks_at_a_terminal():
                           ("", "deploy", (1, 3), (0, False, True))):
         if (got := at_a_terminal(*case)) != wanted:
             yield f"{case}: {got}"
+
+
+def a_weaker_policy_asks_at_a_terminal_and_a_script_goes_on():
+    def running(variable):
+        return json.dumps([{"Spec": {"Name": "hawser_database",
+                                     "TaskTemplate": {"ContainerSpec": {"Env": [variable]}}}}])
+    for typed, variable, wanted in (("n\n", "HA_SYNC=quorum", (1, True, False)),
+                                    ("y\n", "HA_BACKUP=/b", (0, True, True)),
+                                    ("", "HA_SYNC=off", (0, False, True))):
+        got = at_a_terminal(typed, "deploy", (1, 2), SPECS=running(variable), MEMBER="c1")
+        if got != wanted:
+            yield f"{variable}: {got}"
+    got, said = hawser_on_a_swarm(listing(1, 2), "deploy", **stack_of(1, 2), MEMBER="c1",
+                                  SPECS=running("HA_BACKUP=/b"))
+    if got != 0 or "ends the backups" not in said or "is deployed" not in said:
+        yield f"{got}: {said[-900:]}"
 
 
 @only_full
@@ -92,5 +108,6 @@ def a_new_list_founds_no_cluster_beside_silent_members():
 
 
 CHECKS = (a_removal_says_what_is_lost_and_a_script_goes_on, a_removal_asks_at_a_terminal,
+          a_weaker_policy_asks_at_a_terminal_and_a_script_goes_on,
           a_script_with_a_terminal_goes_on_without_an_answer,
           a_new_list_founds_no_cluster_beside_silent_members)

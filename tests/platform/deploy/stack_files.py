@@ -33,6 +33,7 @@ case "$1 $2" in
     printf 'node%s w 192.0.2.1%s \\n' 1 1 2 2 3 3 3 3 ;;
 "service ls") [ "${SILENT:-}" != ls ] || exit 1; printf '%s' "${SERVICES:-}" ;;
 "service inspect")
+    [[ -z ${SPECS:-} || $* = *--format* ]] || { echo "$SPECS"; exit; }
     [[ -z ${UPDATED:-} || ( $* != *running* && $* != *UpdateStatus* ) ]] || exit 0
     [ "${SILENT:-}" != inspect ] || exit 1
     [ -n "${SERVICES:-}" ] || exit 1
