@@ -84,6 +84,8 @@ def lacks_directory(stack, victim):
         node.exec(*(["rm", "-rf"] if node is victim else ["mkdir", "-p"]), DIRECTORY)
     is_refused_twice(stack, [f"{victim.name} cannot start a task", "source path does not exist"],
                      HA_BACKUP=DIRECTORY)
+    victim.exec("mkdir", DIRECTORY)
+    stack.script("check", HA_BACKUP=DIRECTORY)
 
 
 def lacks_image(stack, victim):
