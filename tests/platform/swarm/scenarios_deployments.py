@@ -174,8 +174,9 @@ def an_interrupted_deployment_is_repeated_and_an_old_file_is_named(stack, note, 
     """It also shows that a change of the databases alone replaces no gateway."""
     with under_writers(stack, note) as draw:
         gateways = task_ids(stack, "pgpool")
-        for calls in sorted(draw.sample(range(1, 110), 8 if is_full else 3)):
+        for calls in sorted(draw.sample(range(1, 70), 8 if is_full else 3)):
             interrupt(stack, calls, HA_SYNC="quorum")
+        interrupt(stack, words="stack deploy", HA_SYNC="quorum")
         stack.deploy(HA_SYNC="quorum")
         for node in stack.members:
             check("HA_SYNC=quorum" in stack.in_container(node, "env").stdout, f"{node.name} is old")
