@@ -40,7 +40,7 @@
 #define INSERT                                                                                     \
     "INSERT INTO hawser_ledger VALUES (%u, %llu) RETURNING "                                       \
     "left(pg_walfile_name(pg_current_wal_insert_lsn()), 8), host(inet_server_addr())"
-#define THREADS_MAX 64
+#define THREADS_MAX 128
 #define THROUGH_MS 5000 /* a login is one at the gateway, and one at each server behind it */
 #define DIRECT_MS 1000
 #define ANSWER_MS 3000 /* a server that is silent this long is taken for gone */
