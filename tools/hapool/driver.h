@@ -21,10 +21,11 @@ struct hapool_wake {
 };
 
 struct hapool_driver {
-    const char *name;  /* as HA_GATEWAY has it */
-    const char *title; /* as messages have it */
-    bool is_patient;   /* in a hold, its transactions have all of HA_PAUSE_MS */
-    unsigned secrets;  /* the SECRET_BIT()s that it needs */
+    const char *name;   /* as HA_GATEWAY has it */
+    const char *title;  /* as messages have it */
+    bool is_patient;    /* in a hold, its transactions have all of HA_PAUSE_MS */
+    bool keeps_servers; /* a connection to a server outlasts its client */
+    unsigned secrets;   /* the SECRET_BIT()s that it needs */
 
     /* Reads its own variables; the common ones are in `config` already. */
     int (*read)(struct hapool_config *config, struct err *err);
@@ -57,6 +58,9 @@ struct hapool_driver {
     int64_t (*oldest)(const struct hapool_config *config,
                       const struct hapool_fact *fact,
                       int64_t now);
+
+    /* Optional: how many more sessions the usual port has room for. */
+    unsigned (*count_free)(const struct hapool_config *config);
 
     /* Begins to end the pooler; follow is called until it has ended. */
     void (*stop)(const struct hapool_config *config, pid_t pooler);

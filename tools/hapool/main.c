@@ -26,6 +26,7 @@
 #include "tools/hapool/pgbouncer/pgbouncer.h"
 #include "tools/hapool/pgpool/pgpool.h"
 #include "tools/hapool/pooler_log.h"
+#include "tools/hapool/probe.h"
 #include "tools/hapool/tls_files.h"
 
 #define FILES_MS 1000      /* secrets and certificates are looked at so often */
@@ -44,6 +45,7 @@ struct hapool {
     struct hapool_fact fact;
     bool has_news; /* `fact` may be out of date */
     struct calm calm;
+    struct probe probe;
     struct tls_files tls;
     int64_t files_at;
     struct err files_err; /* what was said of them last */
@@ -88,7 +90,9 @@ wait_signal(struct hapool *h, int ms)
     struct pollfd p[] = {{.fd = h->signals, .events = POLLIN},
                          {.fd = pooler_log_reader(POOLER_REFUSALS), .events = POLLIN},
                          {.fd = pooler_log_reader(POOLER_OWN), .events = POLLIN},
-                         {.fd = h->wake.fd, .events = POLLIN}};
+                         {.fd = h->wake.fd, .events = POLLIN},
+                         {.fd = h->probe.phase == PROBE_IDLE ? -1 : h->probe.wait.fd,
+                          .events = h->probe.wait.events}};
     struct signalfd_siginfo info;
 
     if (notify_is_due(clock_ms())) {
@@ -96,7 +100,8 @@ wait_signal(struct hapool *h, int ms)
                      (uint64_t)STANDSTILL_S * 1000,
                      h->child != 0 ? "the pooler runs" : "waits for a primary");
     }
-    h->has_news = hapool_agents_poll(h->agents, p, h->wake.fd < 0 ? 3 : 4, ms);
+    h->has_news = hapool_agents_poll(h->agents, p, HA_COUNT_OF(p), ms);
+    h->probe.wait.revents = p[4].revents;
     if (p[1].revents != 0 || p[2].revents != 0) {
         pooler_log_forward(clock_ms());
     }
@@ -220,6 +225,33 @@ learn(struct hapool *h)
     }
 }
 
+static struct probe_place
+probe_place_of(const struct hapool *h)
+{
+    return (struct probe_place){h->driver, &h->config, &h->fact, h->agents, h->child != 0};
+}
+
+static void
+keep_probing(struct hapool *h)
+{
+    const struct probe_place place = probe_place_of(h);
+
+    if (!h->is_stopping) {
+        probe_follow(&h->probe, &place);
+    }
+}
+
+static void
+begin_to_stop(struct hapool *h)
+{
+    const struct probe_place place = probe_place_of(h);
+
+    if (!h->is_stopping) {
+        probe_leave(&h->probe, &place);
+    }
+    h->is_stopping = true;
+}
+
 static bool
 is_stop(int number)
 {
@@ -258,6 +290,7 @@ wait_primary(struct hapool *h)
             hapool_say("start", "a standby cluster: reads only, until it is promoted");
             return true;
         }
+        keep_probing(h);
         if (clock_ms() >= say_at) {
             say_at = clock_ms() + WAIT_SAID_MS;
             hapool_say("wait",
@@ -268,6 +301,7 @@ wait_primary(struct hapool *h)
                        h->config.port_http);
         }
     } while (!is_stop(wait_signal(h, FILES_MS)));
+    begin_to_stop(h);
     return false;
 }
 
@@ -322,7 +356,7 @@ stay(struct hapool *h)
             return h->is_stopping ? 0 : status == 0 ? 1 : status;
         }
         if (is_stop(number)) {
-            h->is_stopping = true;
+            begin_to_stop(h);
             h->driver->stop(&h->config, h->child);
             h->wake.at = 0;
         }
@@ -333,6 +367,7 @@ stay(struct hapool *h)
             h->wake = h->driver->follow(&h->config, &h->fact);
         }
         is_awaited = answer_agents(h);
+        keep_probing(h);
         keep_files(h, number == SIGHUP);
     }
 }
@@ -369,6 +404,7 @@ run(struct hapool *h)
     }
     h->agents = hapool_agents_open(&h->config);
     if (!wait_primary(h)) {
+        probe_end(&h->probe, h->agents);
         return 0;
     }
     h->child = h->driver->start(&h->config, &h->fact, &err);
@@ -376,7 +412,10 @@ run(struct hapool *h)
         hapool_say("start", "%s", err.text);
         return 1;
     }
-    return stay(h);
+    const int status = stay(h);
+
+    probe_end(&h->probe, h->agents);
+    return status;
 }
 
 /* A gateway that does not listen yet must get no clients, and replace no other. The images give it

@@ -3,6 +3,7 @@ hapool_deps = [system_dep, client_dep, gateway_plan_dep, pcp_wire_dep, net_auth_
   variable_dep, jansson, libpq, openssl, dependency('threads')]
 hapool_lib = static_library('hapool_parts',
   'calm.c',
+  'probe.c',
   'child.c',
   'config.c',
   'env.c',

@@ -77,11 +77,12 @@ POSTGRES_LAYERS = ["sql", "log", "common", "process", "wal", "datadir", "access"
 OWNERS = {
     r"raft(\.h|/)": ["raft/", "tests/"],
     r"libpq-fe\.h": ["agent/postgres/sql/pg_query.c", "tools/hapool/pgbouncer/",
+                     "tools/hapool/probe.h",
                      "tools/hactl/gateway/query.c", "fence/ha_fence/asker.c", "tests/"],
     r"uv\.h": ["raft/", "agent/net/", "agent/postgres/", "agent/pcp/", "agent/shell/",
               "agent/events/", "base/system/offload.h", "tests/"],
     r"openssl/": ["trust/", "agent/net/", "agent/postgres/catalog/pg_scram.c", "agent/pcp/",
-                  "tools/", "agent/events/webhook.c", "tests/"],
+                  "tools/", "agent/events/webhook.c", "agent/events/notify/receiver.c", "tests/"],
     r"jansson\.h": ["agent/audit/", "agent/events/", "agent/api/", "tools/", "tests/",
                     "agent/postgres/bootstrap/pg_diverged.h",
                     "agent/postgres/catalog/pg_collation.c"],

@@ -359,6 +359,19 @@ hapool_agents_post(struct hapool_agents *agents, const char *target, json_t *tak
 }
 
 struct call *
+hapool_agents_tell(struct hapool_agents *agents, json_t *take_word)
+{
+    const struct call_request request = {.target = "/hawser/probe", .is_followed = true};
+
+    if (agents->believed == NULL) {
+        json_decref(take_word);
+        return NULL;
+    }
+    (void)json_object_set_new(take_word, "gateway", json_string(agents->name));
+    return post(agents, agents->believed, request, take_word);
+}
+
+struct call *
 hapool_agents_get(struct hapool_agents *agents, const char *target)
 {
     REQUIRE(agents->believed != NULL, "the last fact has a reign");

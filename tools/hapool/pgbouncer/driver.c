@@ -208,6 +208,7 @@ const struct hapool_driver pgbouncer_driver = {
     .name = "pgbouncer",
     .title = "PgBouncer",
     .is_patient = true,
+    .keeps_servers = true,
     .secrets = SECRET_BIT(SECRET_POOLER),
     .read = pgbouncer_config_read,
     .check = pgbouncer_config_check,

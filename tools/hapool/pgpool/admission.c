@@ -149,6 +149,17 @@ admission_end_sessions(struct admission *a, uint32_t nodes)
     return used;
 }
 
+unsigned
+admission_count_sessions(const struct admission *a)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < a->page->n_slots; i++) {
+        n += find_session(a, &a->page->slots[i], ADMISSION_ALL) != 0;
+    }
+    return n;
+}
+
 int64_t
 admission_oldest(const struct admission *a, uint32_t nodes)
 {

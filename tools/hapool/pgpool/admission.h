@@ -41,6 +41,8 @@ void admission_stop(struct admission *a);
  * few ms while some are left. Returns those of `nodes` that still have a session. */
 uint32_t admission_end_sessions(struct admission *a, uint32_t nodes);
 
+unsigned admission_count_sessions(const struct admission *a);
+
 /* When the oldest running transaction on `nodes` began; 0 if none runs. */
 int64_t admission_oldest(const struct admission *a, uint32_t nodes);
 

@@ -294,6 +294,14 @@ oldest(const struct hapool_config *config, const struct hapool_fact *fact, int64
     return writer == 0 || other == 0 ? writer + other : MIN(writer, other);
 }
 
+static unsigned
+count_free(const struct hapool_config *config)
+{
+    const unsigned n = admission_count_sessions(&hold.usual);
+
+    return n < config->n_children ? config->n_children - n : 0;
+}
+
 static void
 stop(const struct hapool_config *config, pid_t pooler)
 {
@@ -419,6 +427,7 @@ const struct hapool_driver pgpool_driver = {
     .reload = reload,
     .follow = follow,
     .oldest = oldest,
+    .count_free = count_free,
     .stop = stop,
     .health = health,
 };

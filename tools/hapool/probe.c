@@ -1,0 +1,230 @@
+#include "tools/hapool/probe.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "base/system/clock.h"
+#include "base/text.h"
+
+#define EVERY_MS 3500 /* an agent keeps a connection for 5 s, and doubts a gateway after 8 s */
+#define LOGIN_EVERY_MS 30000
+#define AGAIN_MS 1000
+#define TIMEOUT_MS 4000
+#define LEAVE_MS 1000
+
+/* A client that leaves within a transaction makes PgBouncer close the server's connection. An idle
+ * one would be in the way of DROP DATABASE, and the next probe would not log in to the server. */
+#define QUESTION "/*NO LOAD BALANCE*/ SELECT pg_catalog.pg_is_in_recovery()"
+#define QUESTION_IN_TRANSACTION "BEGIN; " QUESTION
+
+static void
+hang_up(struct probe *p)
+{
+    if (p->phase == PROBE_KNOCKS) {
+        (void)close(p->wait.fd);
+    }
+    PQfinish(p->conn);
+    p->conn = NULL;
+    p->phase = PROBE_IDLE;
+}
+
+static void
+tell(struct probe *p, const struct probe_place *place, unsigned sessions_full, bool has_left)
+{
+    char host[64] = "";
+
+    if (p->call != NULL) {
+        call_end(p->call);
+    }
+    (void)gethostname(host, sizeof host - 1);
+    text_make_printable(host);
+    /* clang-format off */
+    p->call = hapool_agents_tell(place->agents, json_pack("{s:s,s:s,s:s,s:i,s:b}",
+        "host", host, "kind", place->driver->name, "why", p->why,
+        "sessions_full", (int)sessions_full, "has_left", has_left));
+    /* clang-format on */
+}
+
+/* libpq's message begins with the socket's path, which tells an operator nothing. */
+static void
+finish(struct probe *p, const struct probe_place *place, const char *why)
+{
+    const char *said = strstr(why, "failed: ");
+
+    why = said != NULL ? said + strlen("failed: ") : why;
+    (void)snprintf(p->why, sizeof p->why, "%.*s", (int)strcspn(why, "\n"), why);
+    text_make_printable(p->why);
+    hang_up(p);
+    p->n_failures = p->why[0] == 0 ? 0 : p->n_failures + 1;
+    p->next_at = clock_ms() + (p->why[0] != 0 && p->n_failures < 3 ? AGAIN_MS : EVERY_MS);
+    p->login_at = p->why[0] != 0 ? 0 : p->login_at;
+    tell(p, place, 0, false);
+}
+
+/* A request for GSSAPI encryption, which either pooler declines with one byte. */
+static void
+knock(struct probe *p, const struct probe_place *place)
+{
+    static const unsigned char REQUEST[] = {0, 0, 0, 8, 4, 210, 22, 48};
+    struct sockaddr_un to = {.sun_family = AF_UNIX};
+    const struct hapool_config *c = place->config;
+
+    (void)snprintf(to.sun_path, sizeof to.sun_path, "%.90s/.s.PGSQL.%u", c->run_dir, c->port);
+    p->phase = PROBE_KNOCKS;
+    p->wait.fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    p->wait.events = POLLIN;
+    if (connect(p->wait.fd, (struct sockaddr *)&to, sizeof to) != 0 ||
+        send(p->wait.fd, REQUEST, sizeof REQUEST, MSG_NOSIGNAL) != sizeof REQUEST) {
+        finish(p, place, strerror(errno));
+    }
+}
+
+/* One database that is gone, or closed, keeps no application out of the others. */
+static void
+log_in(struct probe *p, const struct probe_place *place)
+{
+    static const char *const KEYS[] = {
+        "host", "port", "user", "password", "dbname", "application_name", "options", NULL};
+    const struct hapool_config *c = place->config;
+    char port[8];
+    const char *const values[] = {c->run_dir,
+                                  port,
+                                  c->login.user,
+                                  c->login.password,
+                                  p->n_failures % 2 == 0 ? "postgres" : "template1",
+                                  "hawser_probe",
+                                  "",
+                                  NULL};
+
+    (void)snprintf(port, sizeof port, "%u", c->port);
+    p->conn = PQconnectStartParams(KEYS, values, 0);
+    p->phase = PROBE_LOGS_IN;
+    p->reign = place->fact->reign;
+    p->login_at = clock_ms() + LOGIN_EVERY_MS;
+    p->wait = (struct pollfd){.fd = PQsocket(p->conn), .events = POLLOUT};
+    if (PQstatus(p->conn) == CONNECTION_BAD) {
+        finish(p, place, PQerrorMessage(p->conn));
+    }
+}
+
+static void
+go_on_with_login(struct probe *p, const struct probe_place *place)
+{
+    const PostgresPollingStatusType status = PQconnectPoll(p->conn);
+    const char *question = place->driver->keeps_servers ? QUESTION_IN_TRANSACTION : QUESTION;
+
+    p->wait.fd = PQsocket(p->conn);
+    p->wait.events = status == PGRES_POLLING_WRITING ? POLLOUT : POLLIN;
+    if (status == PGRES_POLLING_FAILED ||
+        (status == PGRES_POLLING_OK && PQsendQuery(p->conn, question) != 1)) {
+        finish(p, place, PQerrorMessage(p->conn));
+    } else if (status == PGRES_POLLING_OK) {
+        p->phase = PROBE_ASKS;
+        (void)text_copy(p->verdict, sizeof p->verdict, "the primary gives no answer");
+    }
+}
+
+static void
+read_answer(struct probe *p, const struct probe_place *place)
+{
+    if (PQconsumeInput(p->conn) != 1) {
+        finish(p, place, PQerrorMessage(p->conn));
+        return;
+    }
+    while (PQisBusy(p->conn) == 0) {
+        PGresult *result = PQgetResult(p->conn);
+
+        if (result == NULL) {
+            finish(p, place, p->verdict);
+            return;
+        }
+        if (PQntuples(result) == 1) {
+            const bool is_standby = PQgetvalue(result, 0, 0)[0] == 't';
+
+            (void)text_copy(
+                p->verdict, sizeof p->verdict, is_standby ? "it leads to a standby" : "");
+        } else if (PQresultStatus(result) == PGRES_FATAL_ERROR) {
+            (void)text_copy(p->verdict, sizeof p->verdict, PQresultErrorMessage(result));
+        }
+        PQclear(result);
+    }
+}
+
+static void
+begin(struct probe *p, const struct probe_place *place)
+{
+    const struct hapool_fact *fact = place->fact;
+    const struct hapool_driver *driver = place->driver;
+    const bool is_serving = place->is_running && fact->is_opened;
+    const unsigned n_free =
+        is_serving && driver->count_free != NULL ? driver->count_free(place->config) : 2;
+
+    p->deadline = clock_ms() + TIMEOUT_MS;
+    if (fact->hold_id != 0 || fact->notice_id != 0 || n_free < 2) {
+        /* Clients are held on purpose, or the probe would take the last session from one. */
+        p->why[0] = 0;
+        p->next_at = clock_ms() + EVERY_MS;
+        tell(p, place, n_free == 0 ? place->config->n_children : 0, false);
+    } else if (!is_serving) {
+        finish(p, place, fact->is_opened ? "it has not started yet" : "it knows no primary");
+    } else if (fact->reign != p->reign || clock_ms() >= p->login_at) {
+        log_in(p, place);
+    } else {
+        knock(p, place);
+    }
+}
+
+void
+probe_follow(struct probe *p, const struct probe_place *place)
+{
+    const struct hapool_fact *fact = place->fact;
+    const bool is_ready = p->wait.revents != 0;
+    const bool is_back = place->is_running && fact->is_opened && fact->hold_id == 0 &&
+                         p->why[0] != 0 && fact->reign != p->reign;
+    char byte;
+
+    p->wait.revents = 0;
+    if (p->phase != PROBE_IDLE && fact->hold_id != 0) {
+        hang_up(p);
+    }
+    if (p->phase == PROBE_IDLE) {
+        if (clock_ms() >= p->next_at || is_back) {
+            p->reign = is_back ? fact->reign : p->reign;
+            begin(p, place);
+        }
+    } else if (!is_ready) {
+        if (clock_ms() >= p->deadline) {
+            finish(p,
+                   place,
+                   p->phase == PROBE_KNOCKS ? "the pooler does not answer"
+                                            : "a login through it gets no answer");
+        }
+    } else if (p->phase == PROBE_KNOCKS) {
+        finish(p, place, recv(p->wait.fd, &byte, 1, 0) == 1 ? "" : "the pooler hangs up");
+    } else if (p->phase == PROBE_LOGS_IN) {
+        go_on_with_login(p, place);
+    } else {
+        read_answer(p, place);
+    }
+}
+
+void
+probe_leave(struct probe *p, const struct probe_place *place)
+{
+    hang_up(p);
+    tell(p, place, 0, true);
+}
+
+void
+probe_end(struct probe *p, struct hapool_agents *agents)
+{
+    const int64_t until = clock_ms() + LEAVE_MS;
+
+    while (p->call != NULL && call_result(p->call) == NULL && clock_ms() < until) {
+        (void)hapool_agents_poll(agents, NULL, 0, LEAVE_MS / 20);
+    }
+}
