@@ -55,6 +55,7 @@ nav:
       - Replicate logically: guide/logical-replication.md
   - Operate:
       - Fail over, or move the primary: guide/failover.md
+      - Get notified: guide/notifications.md
       - Monitor: guide/monitoring.md
       - Disk full and wraparound: guide/disk-full.md
       - Find the cause of lag: guide/lag.md

@@ -15,6 +15,26 @@ groups:
           summary: "no member{{ with $labels.scope }} of {{ . }}{{ end }} takes writes"
           description: "Under HA_FAILOVER=declared another primary must be declared. hactl leader says why, and what to type."
 
+      - alert: HawserWritesFail
+        expr: max by (scope, code) (hawser_finding{code=~"writes_refused|clients_rejected|no_gateway", muted="0"})
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#writes-stop"
+          summary: "applications cannot write to {{ $labels.scope }}: {{ $labels.code }}"
+          description: "The first lines of hactl status say why, and what to type."
+
+      - alert: HawserFinding
+        # Those findings that have no rule of their own below.
+        expr: >
+          max by (scope, code, subject) (hawser_finding{muted="0",
+          code=~"writes_unconfirmed|gateway_lost|gateway_silent|link_broken|stuck|wal_lost|reads_refused|receiver_fails"})
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#another-message"
+          summary: "{{ $labels.scope }} has the finding {{ $labels.code }}: hactl status"
+
       - alert: HawserTwoPrimaries
         expr: sum by (scope) (patroni_primary) > 1
         for: 30s
@@ -447,7 +467,7 @@ groups:
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#not-ready-for-a-failover"
           summary: "{{ $labels.scope }} is not ready for a failover"
-          description: "The first line of hactl status says why."
+          description: "The second line of hactl status says why."
 
       - alert: HawserWaitsForOperator
         expr: hawser_waits_for_operator == 1

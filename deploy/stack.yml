@@ -87,6 +87,7 @@ services:
       HA_LOG_LEVEL: ${HA_LOG_LEVEL:-info}
       HA_LOG_FORMAT: ${HA_LOG_FORMAT:-plain}
       TZ: ${TZ:-Etc/UTC}
+      HA_EVENTS: ${HA_EVENTS:-}
       HA_HOOK_TIMEOUT_MS: ${HA_HOOK_TIMEOUT_MS:-}
       HA_WEBHOOK_URL: ${HA_WEBHOOK_URL:-}
       HA_BACKUP: ${HA_BACKUP:-}

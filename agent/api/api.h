@@ -26,6 +26,7 @@
 #include "agent/net/http/http.h"
 #include "base/mono.h"
 
+struct api_board;
 struct api_figures;
 struct document;
 struct outlook;
@@ -100,6 +101,7 @@ struct api_view {
     const char *settings_problem;    /* why the agent leaves out a setting; NULL = it does not */
     const struct document *document; /* for the tags and /config; may be NULL */
     const struct outlook *outlook;   /* NULL on a witness */
+    const struct api_board *board;   /* may be NULL */
 };
 
 struct api_answer {

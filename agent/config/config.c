@@ -3,6 +3,7 @@
  */
 #include "agent/config/config.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -11,6 +12,8 @@
 #include "base/envfile.h"
 #include "base/names.h"
 #include "base/system/address.h"
+#include "base/system/small_file.h"
+#include "base/text.h"
 #include "store/state/pins.h"
 #include "store/state/sync.h"
 #include "trust/secrets/key.h"
@@ -260,6 +263,40 @@ check_http_names(struct config *out, struct err *err)
                        : check_common_names("HA_HTTP_OPERATORS", out->http_names.operators, err);
 }
 
+/* agent/events judges the URLs. */
+static int
+read_notify(struct config *out, struct err *err)
+{
+    const char *value = config_env("HA_NOTIFY");
+    const char *path = config_notify_file();
+    char *text = out->notify_text;
+    struct err fault = {0};
+
+    if (value != NULL && path != NULL) {
+        return err_set(
+            err, HA_EINVAL, "HA_NOTIFY and HA_NOTIFY_FILE are both set; allowed: one of them");
+    }
+    const ssize_t len =
+        path != NULL
+            ? small_file_read(text, sizeof out->notify_text, "%s", path)
+            : (ssize_t)text_copy(text, sizeof out->notify_text, value != NULL ? value : "");
+
+    if (len < 0) {
+        (void)err_set(&fault, HA_EIO, "cannot be read: %s", strerror(errno));
+    } else if ((size_t)len + 1 == sizeof out->notify_text) {
+        (void)err_set(&fault, HA_ETOOBIG, "too long; allowed: less than 10 kB");
+    } else if (envfile_clean(text, (size_t)len, &fault) == HA_OK && path != NULL &&
+               text[strspn(text, " \t\n")] == 0) {
+        (void)err_set(&fault, HA_EINVAL, "empty; allowed: a URL on each line");
+    }
+    if (fault.code != HA_OK) {
+        text[0] = 0;
+        (void)err_prefix(&fault, path != NULL ? "HA_NOTIFY_FILE" : "HA_NOTIFY");
+        (void)text_copy(out->notify_fault, sizeof out->notify_fault, fault.text);
+    }
+    return HA_OK;
+}
+
 /* agent/events judges the URL and the key. */
 static int
 read_webhook(struct config *out, struct err *err)
@@ -280,7 +317,8 @@ read_webhook(struct config *out, struct err *err)
                        "HA_WEBHOOK_URL: too long; allowed: less than %zu characters",
                        sizeof out->webhook_url);
     }
-    if (out->webhook_url[0] == 0 && out->webhook_secret.len > 0) {
+    if (out->webhook_url[0] == 0 && out->webhook_secret.len > 0 &&
+        config_env("HA_NOTIFY") == NULL && config_notify_file() == NULL) {
         return err_set(
             err,
             HA_EINVAL,

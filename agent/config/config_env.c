@@ -119,6 +119,12 @@ config_text(const char *name, const char *fallback, char *out, size_t size, stru
     return config_parse_text(name, value == NULL ? fallback : value, out, size, err);
 }
 
+const char *
+config_notify_file(void)
+{
+    return get("HA_NOTIFY_FILE");
+}
+
 int
 config_secret_text(const char *name, struct secret_text *out, struct err *err)
 {

@@ -33,6 +33,9 @@ int config_text(const char *name, const char *fallback, char *out, size_t size, 
 /* Reads a variable that has a type into its field. */
 int config_read_value(const char *name, struct config *out, struct err *err) HA_MUST_CHECK;
 
+/* HA_NOTIFY_FILE, or NULL. Unlike the other secrets, that one has several lines. */
+const char *config_notify_file(void);
+
 /* A secret from NAME, or from the file that NAME_FILE names; its length is 0 without either. */
 int config_secret_text(const char *name, struct secret_text *out, struct err *err) HA_MUST_CHECK;
 

@@ -37,6 +37,8 @@ enum cluster_event_kind {
     HAPPENED_BACKUP_DONE,
     HAPPENED_BACKUP_FAILED,
     HAPPENED_POLICY_WEAKENED,
+    HAPPENED_FINDING_BEGAN,
+    HAPPENED_FINDING_ENDED,
     /* These are about the member that reports them. */
     HAPPENED_ROLE_CHANGE,
     HAPPENED_MAJORITY_LOST,
@@ -59,6 +61,7 @@ struct cluster_event {
     uint64_t wall_ms;          /* when it began, which may be some seconds ago */
     char subject[HA_NAME_MAX]; /* the member that it is about; "" = the whole cluster */
     char text[CLUSTER_EVENT_TEXT_MAX];
+    char code[32]; /* of a finding; else "" */
     /* Every agent records an event of the cluster, but only one logs it and runs hooks for it. */
     bool is_announced_here;
 };
@@ -75,6 +78,9 @@ struct cluster_event_source {
 
 /* The stable name of a kind, such as "node_lost". */
 const char *cluster_event_name(uint8_t kind);
+
+/* Hooks and webhooks that were written for 0.3.0 know this kind: HA_EVENTS=basic. */
+bool cluster_event_is_basic(uint8_t kind);
 
 /* The enum log_level of a kind. */
 uint8_t cluster_event_level(uint8_t kind);

@@ -53,17 +53,11 @@ read_key(struct webhook *out, const char *secret)
 }
 
 int
-webhook_init(struct webhook *out, const char *url, const char *secret, struct err *err)
+webhook_init_signer(struct webhook *out, const char *secret, struct err *err)
 {
     static const char *const PLACES[] = {"/usr/bin/curl", "/usr/local/bin/curl"};
 
-    *out = (struct webhook){.url = url};
-    if (!is_url(url)) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "HA_WEBHOOK_URL: not a URL; allowed: https://HOST/PATH or http://HOST/PATH, "
-                       "in ASCII and without spaces");
-    }
+    *out = (struct webhook){0};
     if (secret[0] != 0 && !read_key(out, secret)) {
         return err_set(err,
                        HA_EINVAL,
@@ -78,15 +72,34 @@ webhook_init(struct webhook *out, const char *url, const char *secret, struct er
             return HA_OK;
         }
     }
-    return err_set(err, HA_EINVAL, "HA_WEBHOOK_URL needs %s: install curl", PLACES[0]);
+    return err_set(err, HA_EINVAL, "HA_WEBHOOK_URL and HA_NOTIFY need %s: install curl", PLACES[0]);
 }
 
-static void
-put_quoted(FILE *out, const char *option, const char *value)
+int
+webhook_init(struct webhook *out, const char *url, const char *secret, struct err *err)
+{
+    if (!is_url(url)) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "HA_WEBHOOK_URL: not a URL; allowed: https://HOST/PATH or http://HOST/PATH, "
+                       "in ASCII and without spaces");
+    }
+    const int rc = webhook_init_signer(out, secret, err);
+
+    out->url = url;
+    return rc;
+}
+
+void
+webhook_put_option(FILE *out, const char *option, const char *value)
 {
     (void)fprintf(out, "%s = \"", option);
     for (; *value != 0; value++) {
-        (void)fprintf(out, "%s%c", *value == '"' || *value == '\\' ? "\\" : "", *value);
+        if (*value == '\n' || *value == '\r') {
+            (void)fputs(*value == '\n' ? "\\n" : "\\r", out);
+        } else {
+            (void)fprintf(out, "%s%c", *value == '"' || *value == '\\' ? "\\" : "", *value);
+        }
     }
     (void)fputs("\"\n", out);
 }
@@ -119,6 +132,22 @@ put_signature(FILE *out, const struct webhook *w, const char *id, const char *bo
     (void)fprintf(out, "header = \"webhook-signature: v1,%s\"\n", (const char *)text);
 }
 
+void
+webhook_put_body(
+    FILE *out, const struct webhook *w, const char *id, const char *body, uint64_t now_s)
+{
+    (void)fprintf(out,
+                  "header = \"Content-Type: application/json\"\n"
+                  "header = \"webhook-id: %s\"\n"
+                  "header = \"webhook-timestamp: %llu\"\n",
+                  id,
+                  (unsigned long long)now_s);
+    if (w->key_len > 0) {
+        put_signature(out, w, id, body, now_s);
+    }
+    webhook_put_option(out, "data-raw", body);
+}
+
 char *
 webhook_request(const struct webhook *webhook, const char *id, const char *body, uint64_t now_s)
 {
@@ -126,20 +155,12 @@ webhook_request(const struct webhook *webhook, const char *id, const char *body,
     size_t len = 0;
     FILE *out = MUST(open_memstream(&text, &len));
 
-    (void)fprintf(out,
-                  "silent\nshow-error\ngloboff\noutput = /dev/null\n"
-                  "write-out = \"%%{http_code}\\n\"\n"
-                  "user-agent = \"hawser/" HAWSER_VERSION "\"\n"
-                  "header = \"Content-Type: application/json\"\n"
-                  "header = \"webhook-id: %s\"\n"
-                  "header = \"webhook-timestamp: %llu\"\n",
-                  id,
-                  (unsigned long long)now_s);
-    if (webhook->key_len > 0) {
-        put_signature(out, webhook, id, body, now_s);
-    }
-    put_quoted(out, "url", webhook->url);
-    put_quoted(out, "data-raw", body);
+    (void)fputs("silent\nshow-error\ngloboff\noutput = /dev/null\n"
+                "write-out = \"%{http_code}\\n\"\n"
+                "user-agent = \"hawser/" HAWSER_VERSION "\"\n",
+                out);
+    webhook_put_option(out, "url", webhook->url);
+    webhook_put_body(out, webhook, id, body, now_s);
     REQUIRE(fclose(out) == 0, "there is memory");
     return text;
 }

@@ -11,6 +11,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include "base/err.h"
 
@@ -33,6 +34,14 @@ enum webhook_outcome {
  * variable and never its value. */
 int webhook_init(struct webhook *out, const char *url, const char *secret, struct err *err)
     HA_MUST_CHECK;
+
+/* The same without a URL, for webhook_put_body(). */
+int webhook_init_signer(struct webhook *out, const char *secret, struct err *err) HA_MUST_CHECK;
+
+/* Lines for `curl --config -`: any option, and a JSON body with its signature. */
+void webhook_put_option(FILE *out, const char *option, const char *value);
+void webhook_put_body(
+    FILE *out, const struct webhook *w, const char *id, const char *body, uint64_t now_s);
 
 /* The text for `curl --config -`, which then prints the status code. `id` and `body` are printable
  * ASCII, `now_s` is Unix time. The caller frees the text. */

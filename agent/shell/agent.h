@@ -190,6 +190,7 @@ struct agent {
     struct agent_watchers watchers;
     struct agent_at_risk at_risk;
     struct agent_journal *journal; /* journal.c */
+    struct agent_reports *reports; /* findings/reports.c */
     struct hooks *hooks;           /* NULL on a witness */
     struct agent_promotion promotion;
 

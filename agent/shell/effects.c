@@ -18,6 +18,7 @@
 #include "agent/shell/agent.h"
 #include "agent/shell/backup/backup.h"
 #include "agent/shell/failover/promotion.h"
+#include "agent/shell/findings/reports.h"
 #include "agent/shell/http/audit.h"
 #include "agent/shell/http/stream.h"
 #include "agent/shell/http/watch.h"
@@ -545,5 +546,6 @@ agent_run_effects(struct agent *agent, const struct effect_list *effects)
     agent_web_follow(agent);
     promotion_follow(agent);
     journal_follow(agent);
+    reports_follow(agent);
     watch_follow(agent);
 }

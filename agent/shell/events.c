@@ -5,6 +5,7 @@
 #include "agent/core/membership/rules_double.h"
 #include "agent/log/log.h"
 #include "agent/shell/agent.h"
+#include "agent/shell/findings/reports.h"
 #include "agent/shell/http/audit.h"
 #include "agent/shell/journal.h"
 #include "agent/shell/membership/certificates.h"
@@ -84,6 +85,10 @@ on_message(void *data, const struct peer_sender *from, uint8_t type, const void 
 
     e.message.claim = claim_of(from);
     if (from->is_unlisted && !becomes_guide(agent, from->address, type, body, len)) {
+        return;
+    }
+    if (type == PEER_FINDINGS) {
+        reports_take(agent, from, e.message.claim, body, len);
         return;
     }
     if (type >= PEER_RAFT && type < PEER_TYPE_COUNT) {
@@ -232,6 +237,7 @@ on_done(void *data, enum pg_op op, int rc, const char *text)
     if (op == PG_OP_CLONE || op == PG_OP_REWIND) {
         audit_rebuild_end(data, op == PG_OP_CLONE ? "base backup" : "rewind", rc, text);
     }
+    reports_note_operation(data, rc, text);
     e.pg_done.op = (uint8_t)op;
     e.pg_done.rc = rc;
     e.pg_done.text = text;

@@ -45,6 +45,15 @@ hooks_config_of(const struct config *c)
                                  .webhook_secret = c->webhook_secret.bytes};
 }
 
+struct hook_host
+journal_hook_host(struct agent *agent)
+{
+    struct hook_host host = hooks_config_of(&agent->config).host;
+
+    host.loop = &agent->loop;
+    return host;
+}
+
 int
 journal_check(const struct config *config, struct err *err)
 {
@@ -84,7 +93,8 @@ journal_add(struct agent *agent, const struct cluster_event *event)
                    cluster_event_name(event->kind),
                    "%s",
                    event->text);
-    if (agent->hooks != NULL) {
+    if (agent->hooks != NULL &&
+        (agent->config.has_all_events || cluster_event_is_basic(event->kind))) {
         hooks_notify(agent->hooks, event, &source);
     }
 }

@@ -10,6 +10,9 @@
 #include "agent/events/hooks.h"
 #include "agent/shell/agent.h"
 
+/* How this agent runs a hook, or curl. */
+struct hook_host journal_hook_host(struct agent *agent);
+
 /* Refuses what journal_open() would refuse of the hooks, and opens nothing. */
 int journal_check(const struct config *config, struct err *err) HA_MUST_CHECK;
 

@@ -22,6 +22,8 @@
 #include "agent/shell/agent.h"
 #include "agent/shell/backup/backup_run.h"
 #include "agent/shell/beat.h"
+#include "agent/shell/findings/notifier.h"
+#include "agent/shell/findings/reports.h"
 #include "agent/shell/http/audit.h"
 #include "agent/shell/journal.h"
 #include "agent/shell/membership/certificates.h"
@@ -258,6 +260,7 @@ start_core(struct agent *agent, struct err *err)
               index,
               clock_mono());
     rc = journal_open(agent, err);
+    reports_open(agent);
     return rc == HA_OK ? agent_document_open(agent, DOCUMENT_CONSUMERS, err) : rc;
 }
 
@@ -521,6 +524,9 @@ check(uint64_t memory)
     }
     if (rc == HA_OK) {
         rc = journal_check(&config, &err);
+    }
+    if (rc == HA_OK) {
+        rc = notifier_check(&config, &err);
     }
     if (rc == HA_OK && config.core.kind == MEMBER_DATABASE) {
         postgres = postgres_config_of(&config);

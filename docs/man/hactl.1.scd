@@ -32,9 +32,10 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 ## Look at the cluster
 
 *status*
-	Say whether a failover would work, and print a table of the members and a line for each
-	warning. If there is no primary (exit 1), or if commits wait, the first three lines say
-	what is wrong, what going on would cost, and what to type.
+	Say whether applications can write, whether a failover would work, whether commits can be
+	lost, when a backup was last proven, and who is told. Then print the members and the
+	findings. If writes fail, the first lines say why, and what to type. Exit 1 without a
+	primary, else 5 if a failover would not work, else 6 if writes fail.
 
 	*-w*, *--watch* [SECONDS]
 		repeat, by default every second
@@ -64,6 +65,19 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 		*--dbname*
 
 	Example: hactl doctor
+
+*mute* [CODE TIME|off]
+	Send no notification for findings with that code for a time, such as 30min, 4h or 7d. The
+	status still shows them, and keeps its exit status. Without arguments, list the findings
+	with their codes.
+
+	Example: hactl mute member\_lost 4h
+
+*notify* test
+	Have one member send a test message to each receiver of HA\_NOTIFY. Exit 1 if one is not
+	delivered, or if there is no receiver.
+
+	Example: hactl notify test
 
 *leader*
 	Print the address of the primary: the member that has a live lease and accepts writes. If
@@ -661,10 +675,12 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 
 	Example: psql "$(hactl uri)"
 
-*gateway*
+*gateway* [forget]
 	Compare each gateway's view of each server (PGPOOL\_HOSTS) with the cluster's, and mark
 	differences. Exit 1 if there are any, if a gateway is not reached, or if no gateway is
 	known.
+
+	gateway forget: Stop expecting the gateways that have vanished or were stopped.
 
 	Example: hactl gateway
 

@@ -86,6 +86,9 @@ TESTS = {
     "schedules": ["api schedules_are_shown_survive_a_revert_and_can_be_flushed"],
     "hooks and the webhook": [
         "events a_switchover_is_announced_once_although_receivers_fail_hang_and_flood"],
+    "findings and notifications": [
+        "findings no_agent_is_green_without_a_gateway_or_while_writes_are_refused",
+        "findings a_test_message_reaches_each_format_and_a_bad_receiver_is_a_finding"],
     "rotation of secrets": ["security all_secrets_are_rotated_under_a_writer"],
     "status page": ["ui a_healthy_cluster_is_shown_as_healthy",
                     "ui a_switchover_is_made_by_keyboard_and_shown_live"],

@@ -10,6 +10,7 @@ unit_tests = {
   'api/api_plan': [api_dep, golden_dep],
   'api/backup': [api_dep],
   'api/document_edit': [api_dep, hactl_dep, raft_node_dep],
+  'api/findings': [api_dep],
   'api/patroni': [api_dep],
   'api/schedule': [api_dep],
   'base/codec': [base_dep],
@@ -78,6 +79,7 @@ unit_tests = {
   'core/health/core_partial': [corelab_dep],
   'events/audit': [audit_dep, fs_mem_dep],
   'events/detector': [corelab_dep, events_dep],
+  'events/notify': [events_dep],
   # The tests of the lease bring a clock of their own.
   'fence/lease_page': [lease_dep, declare_dependency(link_args: '-Wl,--wrap=clock_gettime')],
   'fence/pulse_page': [lease_dep],

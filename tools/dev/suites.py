@@ -75,6 +75,8 @@ SUITES = {
                   together="all"),
     "fence": Suite("cluster/fence", "the PostgreSQL module against a real server", "default",
                    is_on_debian_13=True),
+    "findings": Suite("cluster/findings", "the status is green only while writes work; "
+                      "notifications", "default", is_on_debian_13=True, tests_in_slice=2),
     "rejoin": Suite("cluster/rejoin",
                     "every member comes back by itself: rewind, copy, tablespaces", "default"),
     "integration": Suite("cluster/integration", "real agents with real PostgreSQL", "default",

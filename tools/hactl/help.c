@@ -102,7 +102,7 @@ print_overview(FILE *to)
         }
     }
     (void)fputs("\nExit status: 0 yes, 1 no, 2 wrong usage, 3 no agent answers, 4 refused,\n"
-                "5 (status) not ready for a failover.\n",
+                "5 (status) not ready for a failover, 6 (status) writes fail beside a primary.\n",
                 to);
 }
 

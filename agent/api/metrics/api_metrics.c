@@ -5,6 +5,7 @@
 #include "agent/api/metrics/api_metrics.h"
 
 #include "agent/api/backup/backup_pages.h"
+#include "agent/api/findings/verdict.h"
 #include "agent/api/health/api_outlook.h"
 #include "agent/api/health/api_scrub.h"
 #include "agent/api/metrics/api_figures.h"
@@ -643,6 +644,7 @@ api_metrics_text(const struct picture *p)
     patroni_metrics_put(&page, p);
     put_cluster(&page, p);
     put_readiness(&page, view->core);
+    verdict_put_metrics(&page, p);
     api_upgrade_put_metrics(&page, view->core);
     put_lease(&page, p, figures);
     put_reads(&page, view);

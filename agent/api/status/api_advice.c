@@ -1,12 +1,55 @@
 #include "agent/api/status/api_advice.h"
 
+#include <string.h>
+
 #include "agent/api/api_json.h"
 #include "agent/api/backup/backup_pages.h"
+#include "agent/api/findings/board.h"
 #include "agent/core/advice/advice.h"
 #include "agent/core/advice/warnings.h"
 #include "agent/core/failover/loss.h"
 #include "agent/core/replication/candidate.h"
 #include "agent/core/replication/rules_slots.h"
+
+#define CUT_OVERLAP 24 /* the end of a cause that was cut, by which it is found in the whole one */
+
+/* A member's status has little room for a cause, so its report has the whole message. If the cause
+ * of `m` is in `text` and was cut, this returns the text with the rest of it; else NULL. */
+static json_t *
+with_whole_cause(const struct picture *p, const struct picture_member *m, const char *text)
+{
+    const struct api_board *board = p->view == NULL ? NULL : p->view->board;
+    const char *why = m->status.why;
+    const char *at = strstr(text, why);
+
+    if (board == NULL || strlen(why) + 1 < sizeof m->status.why || at == NULL) {
+        return NULL;
+    }
+    const char *whole = m->is_self
+                            ? board->failure
+                            : get_text(json_object_get(board->reports, m->address), "failure");
+    const char *rest = strstr(whole, why + strlen(why) - CUT_OVERLAP);
+
+    if (rest == NULL) {
+        return NULL;
+    }
+    at += strlen(why);
+    rest += CUT_OVERLAP;
+    return json_sprintf("%.*s%.*s%s", (int)(at - text), text, (int)strcspn(rest, ";"), rest, at);
+}
+
+static void
+put_cause(json_t *o, const char *key, const struct picture *p, const char *text)
+{
+    put_text(o, key, text);
+    for (size_t i = 0; i < p->n; i++) {
+        json_t *whole = with_whole_cause(p, &p->members[i], text);
+
+        if (whole != NULL) {
+            (void)json_object_set_new(o, key, whole);
+        }
+    }
+}
 
 json_t *
 api_advice_json(const struct picture *p)
@@ -36,7 +79,7 @@ api_advice_json(const struct picture *p)
         (void)json_array_append_new(absent, json_string(advice.absent[i]));
     }
     put_text(o, "code", advice_problem_code(advice.problem));
-    put_text(o, "why", advice.why);
+    put_cause(o, "why", p, advice.why);
     put_text_or_null(o, "risk", advice.risk);
     put_text(o, "do", sentence);
     put_text_or_null(o, "command", advice.command);
@@ -45,14 +88,20 @@ api_advice_json(const struct picture *p)
     return o;
 }
 
+/* Where a sink puts its warnings. */
+struct gathering {
+    const struct picture *picture;
+    json_t *list;
+};
+
 static void
-append_warning(json_t *list, const struct warning *w)
+append_warning(const struct gathering *to, const struct warning *w)
 {
     json_t *o = json_object();
 
     put_text(o, "address", w->address);
     put_text(o, "name", w->name);
-    put_text(o, "what", w->what);
+    put_cause(o, "what", to->picture, w->what);
     put_text(o, w->title == NULL ? "do" : "title", w->title == NULL ? w->to_do : w->title);
     put_text(o, "see", w->see);
     put_text(o, "code", w->code);
@@ -62,29 +111,30 @@ append_warning(json_t *list, const struct warning *w)
     if (w->flag != NULL) {
         put_bool(o, w->flag, true);
     }
-    (void)json_array_append_new(list, o);
+    (void)json_array_append_new(to->list, o);
 }
 
 static void
-take_drift(void *list, const struct warning *w)
+take_drift(void *to, const struct warning *w)
 {
     if (w->title == NULL) {
-        append_warning(list, w);
+        append_warning(to, w);
     }
 }
 
 static void
-take_alert(void *list, const struct warning *w)
+take_alert(void *to, const struct warning *w)
 {
     if (w->title != NULL) {
-        append_warning(list, w);
+        append_warning(to, w);
     }
 }
 
 json_t *
 api_drift_json(const struct picture *p)
 {
-    const struct warning_sink sink = {p, take_drift, json_array()};
+    struct gathering to = {p, json_array()};
+    const struct warning_sink sink = {p, take_drift, &to};
     struct backup_problem problems[BACKUP_PROBLEMS_MAX];
     const size_t n = p->leader == NULL ? 0 : backup_problems(p->view, problems);
 
@@ -95,16 +145,17 @@ api_drift_json(const struct picture *p)
              "%s",
              problems[i].text);
     }
-    return sink.context;
+    return to.list;
 }
 
 json_t *
 api_alerts_json(const struct picture *p)
 {
-    const struct warning_sink sink = {p, take_alert, json_array()};
+    struct gathering to = {p, json_array()};
+    const struct warning_sink sink = {p, take_alert, &to};
 
     core_warnings(&sink);
-    return sink.context;
+    return to.list;
 }
 
 void

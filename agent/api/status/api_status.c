@@ -10,6 +10,7 @@
 #include "agent/api/api_json.h"
 #include "agent/api/api_picture.h"
 #include "agent/api/backup/backup_pages.h"
+#include "agent/api/findings/verdict.h"
 #include "agent/api/gateway/api_gateways.h"
 #include "agent/api/gateway/api_hold.h"
 #include "agent/api/health/api_outlook.h"
@@ -470,7 +471,7 @@ put_expelled(json_t *o, const struct state *s)
 }
 
 json_t *
-api_status_json(const struct picture *p)
+api_status_facts_json(const struct picture *p)
 {
     const struct core *core = p->view->core;
     const struct state *s = &core->state;
@@ -521,6 +522,15 @@ api_status_json(const struct picture *p)
     api_site_put(o, p);
     schedule_put_all(o, p);
     backup_put_status(o, p);
+    return o;
+}
+
+json_t *
+api_status_json(const struct picture *p)
+{
+    json_t *o = api_status_facts_json(p);
+
+    verdict_put_status(o, p);
     return o;
 }
 

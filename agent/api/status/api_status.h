@@ -11,6 +11,8 @@
 #include "agent/api/api_picture.h"
 
 json_t *api_status_json(const struct picture *picture);
+/* The same without the findings, which gateways do not need. */
+json_t *api_status_facts_json(const struct picture *picture);
 json_t *api_readiness_json(const struct picture *picture);
 json_t *api_reigns_json(const struct picture *picture);
 json_t *api_explain_json(const struct picture *picture);

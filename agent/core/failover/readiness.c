@@ -195,9 +195,7 @@ say_ready(const struct cluster *cl, const struct candidate *to, struct readiness
     out->successor = to->member->id;
     out->is_lossless = is_guaranteed(cl);
     if (out->needs_operator) {
-        say(out,
-            "%s until you run hactl switchover; then ",
-            state_is_following(&cl->core->state) ? "replication would stop" : "writes would stop");
+        say(out, "after you run hactl switchover, ");
     }
     say(out, "%s takes over", name_of(to));
     if (candidate_backlog(&to->status->pg) != 0) {

@@ -14,6 +14,7 @@ is_open_without_certificate(const char *path)
                                         "/hawser/certificate",
                                         "/hawser/logins",
                                         "/hawser/stream",
+                                        "/hawser/probe",
                                         "/hawser/quiet"};
 
     for (size_t i = 0; i < HA_COUNT_OF(PATHS); i++) {

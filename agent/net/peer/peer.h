@@ -36,9 +36,10 @@ enum peer_type {
     PEER_RELEASE,
     PEER_MILE_ASK,
     PEER_MILE_PIECE,
-    PEER_RAFT = 32, /* raft/: one libraft message */
-    PEER_PROPOSE,   /* raft/: a command for the leader, */
-    PEER_PROPOSED,  /* and what became of it */
+    PEER_FINDINGS = 31, /* agent/shell/findings/reports.h */
+    PEER_RAFT = 32,     /* raft/: one libraft message */
+    PEER_PROPOSE,       /* raft/: a command for the leader, */
+    PEER_PROPOSED,      /* and what became of it */
     PEER_TYPE_COUNT,
 };
 

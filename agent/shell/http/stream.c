@@ -21,7 +21,7 @@ send_line(struct agent *agent, size_t first)
     size_t len;
 
     picture_make(&picture, &view);
-    status = api_status_json(&picture);
+    status = api_status_facts_json(&picture);
     line = json_dumps(status, JSON_COMPACT);
     json_decref(status);
     if (line == NULL) {

@@ -24,6 +24,7 @@
 #include "agent/shell/backup/backup.h"
 #include "agent/shell/failover/at_risk.h"
 #include "agent/shell/failover/diverged.h"
+#include "agent/shell/findings/reports.h"
 #include "agent/shell/http/access.h"
 #include "agent/shell/http/audit.h"
 #include "agent/shell/http/stream.h"
@@ -130,6 +131,7 @@ view_now(const struct agent *agent)
     log_get_figures(&figures);
     return (struct api_view){.core = &agent->core,
                              .outlook = outlook,
+                             .board = reports_board(agent),
                              .now = clock_mono(),
                              .wall_ms = clock_wall_ms(),
                              .authorities = api_certificate_authorities(&agent->trust),

@@ -2,7 +2,7 @@
 
 import { h, show } from "./dom.js";
 import { feed, isLive } from "./feed.js";
-import { nameAt, withNames } from "./judge.js";
+import { nameAt, withNames } from "./words.js";
 import * as session from "./session.js";
 import { note } from "./timeline.js";
 

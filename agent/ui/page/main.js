@@ -3,7 +3,7 @@
 import * as actions from "./actions.js";
 import { clock, duration, h, helpLink, listOf, pageOf, prose, show } from "./dom.js";
 import { ageMs, feed, follow, isLive } from "./feed.js";
-import { notices, promises, verdict } from "./judge.js";
+import { notices, promises } from "./words.js";
 import { panels } from "./panels.js";
 import * as session from "./session.js";
 import { compareClocks, note, timeline } from "./timeline.js";
@@ -109,8 +109,8 @@ function drawStatus(status) {
             `${feed.fault ? `: ${feed.fault}` : ""}. The cluster may be well, or not.`);
         return;
     }
-    const found = notices(status);
-    showVerdict(verdict(status, found), found);
+    const { level, title, text } = status.verdict;
+    showVerdict([level, title, text], notices(status));
     show("promises", promises(status).map(([asked, level, answer, text]) =>
         h("div", h("dt", asked),
             h("dd", h("strong", { "data-level": level }, answer), h("p", text)))));

@@ -1,7 +1,6 @@
-// The smaller sections: settings, backups, drift and gateways.
+// The smaller sections: settings, backups, disks and gateways.
 
-import { bytes, count, h, helpLink, pageOf } from "./dom.js";
-import { memberAt, withoutRules } from "./judge.js";
+import { bytes, count, h } from "./dom.js";
 import { outlookRows } from "./outlook.js";
 
 function panel(id, title, ...content) {
@@ -52,24 +51,10 @@ function backups({ backups: b }) {
         b.job.kind && row("Running", `${b.job.kind} on ${b.job.node ?? "no node yet"}`)));
 }
 
-function drift(status) {
-    const isKnown = Array.isArray(status.drift) &&
-        status.members.every((m) => m.is_fresh || m.is_watched === false);
-    return panel("drift", "Warnings", status.drift?.length > 0
-        ? h("ul.lines", status.drift.map((d) => h("li", h("strong", d.name),
-            ` ${withoutRules(d.what)}`,
-            d.do && h("p.note", d.do.replaceAll("`", "")), d.see && helpLink(d.see))))
-        : h("p.note", isKnown ? "None: every member runs as declared."
-            : "None among the members that answer."));
-}
-
-function gateways(status) {
-    const { gateways: pgpools = [], poolers = [] } = status;
-    const governor = memberAt(status, status.raft.leader);
-    const unchecked = ["checked by ", governor ? pageOf(status, governor) : "another agent"];
-    return pgpools.length + poolers.length > 0 && panel("gateways", "Gateways", h("dl.rows",
-        pgpools.map((g) => row(`Pgpool-II ${g.address}`, g.why ?? unchecked)),
-        poolers.map((p) => row(`${p.name} in planned work`, p.state))));
+function gateways({ expected_gateways: expected, gateways: pgpools }) {
+    const rows = expected.length > 0 ? expected.map((g) => row(`${g.kind} on ${g.host}`, g.why))
+        : pgpools.map((g) => row(`Pgpool-II ${g.address}`, g.why ?? "not known here"));
+    return rows.length > 0 && panel("gateways", "Gateways", h("dl.rows", rows));
 }
 
 function outlook(status) {
@@ -78,6 +63,5 @@ function outlook(status) {
 }
 
 export function panels(status, entries) {
-    return [settings(status, entries), backups(status), drift(status), outlook(status),
-        gateways(status)];
+    return [settings(status, entries), backups(status), outlook(status), gateways(status)];
 }

@@ -1,7 +1,7 @@
 // Who streams from whom. The primary is on the left, and a line is drawn only where WAL flows.
 
 import { bytes, duration, h } from "./dom.js";
-import { isSick, isUnwatched, levelOf, memberAt, nameAt } from "./judge.js";
+import { isSick, isUnwatched, levelOf, memberAt, nameAt } from "./words.js";
 
 const ROLES = { primary: "Primary", holder: "Next primary", replica: "Standby", witness: "Witness",
     reader: "Reader" };

@@ -130,7 +130,7 @@ class Case:
     def says(self, text, seconds=15):
         """Until `hactl status` names what is wrong."""
         labs.wait_for(f"hactl status to say: {text}",
-                      lambda: re.search(text, self.lab.hactl("status").stdout), seconds,
+                      lambda: re.search(text, self.lab.hactl("status").stdout, re.M), seconds,
                       saw=lambda: self.lab.hactl("status").stdout)
 
 

@@ -405,8 +405,8 @@ def a_full_pgpool_is_well_and_says_that_it_is_full(_run, lab):
         check("too many clients" in said, f"sslmode={sslmode}: {said}")
     g.wait_well("alive and full")
     labs.wait_for("the metric", lambda: metric(lab, "hawser_gateways_full") == 1, 60, 0.5)
-    said = lab.hactl("doctor").stdout
-    check("is full: all 40 sessions are in use" in said, said)
+    labs.wait_for("the doctor to say it", lambda: "is full: all 40 sessions are in use"
+                  in lab.hactl("doctor").stdout, saw=lambda: lab.hactl("doctor").stdout)
     said = {s.communicate("COMMIT; SELECT 'done';")[0] for s in sessions}
     check(said == {"done\n"}, said)
     g.wait_well("alive;")

@@ -94,4 +94,5 @@ def where_two_clusters_meet_the_status_says_so_first(run):
         check(said.returncode != 0 and said.stdout.startswith("TWO CLUSTERS: "), said.stdout)
     bring_volumes_back(lab, [n1, n2])
     wait_settled(lab)
-    labs.wait_for("the warning to end", lambda: lab.hactl("status").stdout.startswith("Ready"))
+    labs.wait_for("the warning to end",
+                  lambda: lab.hactl("status").stdout.startswith("Writes work"))

@@ -65,7 +65,7 @@ def lose_the_primary(run, primary):
     primary.power_off()
     run.wait_verdict("No primary")
     run.page.wait_text("#notices pre", "hactl switchover")
-    run.page.wait_text("#notices", f"Writes wait: {primary.name}, the primary, does not answer")
+    run.page.wait_text("#notices", f"writes wait: {primary.name}, the primary, does not answer")
     run.picture("no-primary", "#topology")
     members = json.loads(run.lab.hactl("status", "--json").stdout)["members"]
     named = next(m["address"] for m in members if m.get("failover_rank") == 1)

@@ -67,11 +67,12 @@ def a_healthy_cluster_is_shown_as_healthy(run):
     for n in (near, far):
         page.wait_text(f".linked:has({member(n)}) .link", f"streams from {primary.name}")
         page.wait_text(f".linked:has({member(n)}) .link", "lag 0 B")
-    page.wait_text("#promises", "It waits for you\n\nWrites would stop until you run hactl")
+    page.wait_text("#promises", "It waits for you\n\nAfter you run hactl")
     page.wait_text("#promises", "takes over, nothing lost")
     page.wait_text("#promises", "Guaranteed\n\nNo acknowledged write is lost by a failover")
     page.wait_text("#timeline", "n1 is the primary, on timeline 1")
-    page.wait_text("#drift", "None: every member runs as declared")
+    page.wait_text("#promises", "Nobody is told of findings")
+    check(not page.text("#notices"), f"a healthy cluster has notices: {page.text('#notices')}")
     outside = [r["url"] for r in page.requests
                if not r["url"].startswith(f"https://{near.ip}:8008/")]
     check(not outside, f"the page has fetched {outside}")
@@ -87,12 +88,12 @@ def a_warning_leads_to_its_entry_in_the_manual(run):
     _, near, far = run.shared()
     page, entry = run.open(near), "a-standby-does-not-follow"
     far.sql("SELECT pg_wal_replay_pause()")
-    page.wait_text("#drift", "replay is paused")
-    links = page.js("['#notices', '#drift'].map((id) => document.querySelector(`${id} a`).href)")
+    page.wait_text("#notices", "replay is paused")
+    links = page.js("[...document.querySelectorAll('#notices a')].map((a) => a.href)")
     labs.wait_for("the status to link it", lambda: f"  See docs/troubleshooting.md#{entry}\n"
                   in run.lab.hactl("status").stdout)
     far.sql("SELECT pg_wal_replay_resume()")
-    check(links[0] == links[1], f"two links for one warning: {links}")
+    check(len(links) == 1, f"not one link for one warning: {links}")
     page.open(links[0])
     page.wait_text(f"#{entry} ~ table", "replay is paused")
     top = page.js(f"document.getElementById('{entry}').getBoundingClientRect().top")
@@ -195,7 +196,7 @@ def a_switchover_is_made_by_keyboard_and_shown_live(run):
     run.confirm(f"Switch over to {to.name}")
     run.lab.wait_primary(to)
     page.wait_text("#verdict", f"{to.name} is the primary")
-    page.wait_text("#drift", "the next deployment can move the primary back")
+    page.wait_text("#notices", "the next deployment can move the primary back")
     page.wait_text(f".linked:has({member(primary)}) .link", f"streams from {to.name}")
     page.wait_text("#topology > .member", to.ip)
     show_all_events(page)
@@ -223,7 +224,7 @@ def a_cascade_and_drift_are_shown(run):
     run.hactl("tags", "set", far.name, f"upstream={near.name}")
     page.wait_text(f".linked:has({member(near)}) .linked", f"streams from {near.name}")
     near.sql("SELECT pg_wal_replay_pause()")
-    page.wait_text("#drift", f"{near.name} replay is paused")
+    page.wait_text("#notices", f"{near.name}: replay is paused")
     page.wait_text("#notices code", "SELECT pg_wal_replay_resume()")
     check_looks(run)
     near.sql("SELECT pg_wal_replay_resume()")

@@ -2,6 +2,31 @@
 rule_files: [../../../deploy/alerts.yml]
 evaluation_interval: 15s
 tests:
+  - name: all gateways are lost, and a muted finding stays quiet
+    interval: 15s
+    input_series:
+      - {series: 'hawser_finding{scope="s",instance="a",code="no_gateway",muted="0"}', values: '1+0x12'}
+      - {series: 'hawser_finding{scope="s",instance="b",code="no_gateway",muted="0"}', values: '1+0x12'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="stuck",subject="n1",muted="0"}', values: '1+0x12'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="link_broken",muted="1"}', values: '1+0x12'}
+    alert_rule_test:
+      - {eval_time: 15s, alertname: HawserWritesFail}
+      - eval_time: 1m
+        alertname: HawserWritesFail
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: s, code: no_gateway}
+            exp_annotations:
+              runbook_url: "troubleshooting.html#writes-stop"
+              summary: "applications cannot write to s: no_gateway"
+              description: "The first lines of hactl status say why, and what to type."
+      - eval_time: 3m
+        alertname: HawserFinding
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: s, code: stuck, subject: n1}
+            exp_annotations:
+              runbook_url: "troubleshooting.html#another-message"
+              summary: "s has the finding stuck: hactl status"
+
   - name: b misses a change of the declared settings
     interval: 15s
     input_series:
@@ -566,7 +591,7 @@ tests:
             exp_annotations:
               runbook_url: "troubleshooting.html#not-ready-for-a-failover"
               summary: "s is not ready for a failover"
-              description: "The first line of hactl status says why."
+              description: "The second line of hactl status says why."
       - eval_time: 6m
         alertname: HawserWaitsForOperator
         exp_alerts:

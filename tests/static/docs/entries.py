@@ -8,6 +8,7 @@ from statements import ROOT, read
 
 PAGE = "docs/troubleshooting.md"
 LINK = r'(?:troubleshooting\.(?:md|html)#|MANUAL_LI(?:NK|NE)\(\s*"|\bentry\(")([\w-]+)'
+KIND = r'\nFINDING\("(\w+)", \w+, \w+, "[^"]+",\s+"([\w-]+)"'
 
 
 def check_links(anchors):
@@ -21,6 +22,9 @@ def check_links(anchors):
 
 def check_entries(anchors):
     yield from check_links(anchors)
+    for code, anchor in re.findall(KIND, read("agent/api/findings/kinds.def")):
+        if anchor not in anchors:
+            yield f"{PAGE} has no entry #{anchor} for the finding {code}"
     for group in yaml.safe_load(read("deploy/alerts.yml"))["groups"]:
         yield from (f"deploy/alerts.yml: {rule['alert']} has no runbook_url to its entry"
                     for rule in group["rules"]

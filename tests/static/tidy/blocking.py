@@ -40,6 +40,7 @@ AUDIT = {
         shell/membership/identity.c fs_replace
         shell/membership/cluster_file.c small_file_replace statvfs
         shell/membership/move_disk.c document_file_save durable_save state_cache_save
+        shell/findings/reports.c small_file_replace
         shell/main.c durable_save
         shell/memory.c durable_save state_cache_save statvfs
         shell/own_dir.c opendir""",

@@ -249,7 +249,7 @@ finish(void **state)
 
 struct said {
     enum exit_status status;
-    char out[8192];
+    char out[32768];
     char err[2048];
 };
 

@@ -13,7 +13,7 @@
 #include "agent/api/status/api_status.h"
 #include "tests/unit/core/core_scenes.h"
 #include "tools/hactl/status/advice.h"
-#include "tools/hactl/status/render.h"
+#include "tools/hactl/status/findings.h"
 
 #define START_N1                                                                                   \
     "Start 10.0.0.1 again (if it runs, check its network; else on that machine: systemctl start "  \
@@ -358,13 +358,16 @@ an_older_agent_gets_no_command_by_a_guess(void **state)
 static void
 check_alert(const char *wanted)
 {
-    char text[512] = "";
-    FILE *to = fmemopen(text, sizeof text, "w");
+    json_t *findings = findings_gather(&answers, answers.at[0].json);
+    const char *text = "";
 
-    render_sick(answers.at[0].json, to);
-    (void)fclose(to);
-    text[strcspn(text, "\n")] = 0;
+    for (size_t i = json_array_size(findings); i > 0; i--) {
+        const json_t *f = json_array_get(findings, i - 1);
+
+        text = strcmp(picture_text(f, "topic"), "Health") == 0 ? picture_text(f, "text") : text;
+    }
     assert_string_equal(text, wanted);
+    json_decref(findings);
 }
 
 static void
@@ -395,6 +398,7 @@ a_server_or_disk_that_fails_has_a_line(void **state)
         check_alert(rows[i].line);
     }
     (void)json_object_del(answers.at[0].json, "alerts"); /* an older agent */
+    (void)json_object_del(answers.at[0].json, "findings");
     check_alert("Sick: n3: hung");
 }
 

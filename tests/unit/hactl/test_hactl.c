@@ -18,6 +18,7 @@
 #include "tools/hactl/common/environment.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/output/plain.h"
+#include "tools/hactl/status/findings.h"
 #include "tools/hactl/status/render.h"
 
 /* ---- tests ---- */
@@ -554,6 +555,21 @@ check_text(const char *golden_json, void (*render)(const json_t *, FILE *), cons
 }
 
 static void
+print_findings(const json_t *picture, bool is_verbose, FILE *to)
+{
+    static struct context c;
+    const json_t *finding;
+    size_t i;
+
+    c.out = to;
+    c.options.is_verbose = is_verbose;
+    json_array_foreach(json_object_get(picture, "findings"), i, finding)
+    {
+        findings_print_one(&c, picture, finding, true);
+    }
+}
+
+static void
 plain_status(const json_t *picture, FILE *to)
 {
     char text[4096] = "";
@@ -563,6 +579,7 @@ plain_status(const json_t *picture, FILE *to)
     render_summary(picture, false, lines);
     (void)fclose(lines);
     plain_print(picture, text, to);
+    print_findings(picture, false, to);
 }
 
 static void
@@ -570,6 +587,7 @@ colored_status(const json_t *picture, FILE *to)
 {
     render_table(picture, true, true, to);
     render_summary(picture, true, to);
+    print_findings(picture, true, to);
 }
 
 static void

@@ -140,8 +140,7 @@ the_doctor_says_what_to_type_when_the_primary_is_lost(void **state)
     assert_non_null(strstr(said.out, "hactl resume && hactl switchover n2\n"));
     assert_null(strstr(said.out, "Drift"));
     assert_null(strstr(said.out, "Raft"));
-    assert_non_null(strstr(said.out, "\nPROBLEM  Members       n1 does not answer the others\n"));
-    assert_non_null(strstr(said.out, "\nPROBLEM  Standbys      n2 does not stream: "));
+    assert_non_null(strstr(said.out, "\nPROBLEM  Members       n1 does not answer. What to do"));
 }
 
 static void

@@ -135,6 +135,7 @@ what_is_missing_is_a_question_mark_and_no_zero(void **state)
     show_one();
     set(&agents[0], "declaration", "lease_ms", NULL);
     set(&agents[0], "declaration", "generation", NULL);
+    set(&agents[0], NULL, "findings", NULL);
     set(&agents[0], NULL, "drift", NULL);
     set(&agents[0], NULL, "is_paused", NULL);
     (void)pthread_mutex_lock(&mutex);

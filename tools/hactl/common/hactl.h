@@ -28,7 +28,8 @@ enum exit_status {
     EXIT_USAGE = 2,
     EXIT_UNREACHABLE = 3,
     EXIT_REFUSED = 4,
-    EXIT_NOT_READY = 5, /* there is a primary, and its loss would not end well */
+    EXIT_NOT_READY = 5,   /* there is a primary, and its loss would not end well */
+    EXIT_WRITES_FAIL = 6, /* all that is well, and yet applications cannot write */
 };
 
 enum color_choice { COLOR_AUTO = 0, COLOR_ALWAYS, COLOR_NEVER };

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "agent/core/view/gateway_plan.h"
-#include "base/manual.h"
+#include "tools/hactl/common/change.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/output/plain.h"
@@ -27,6 +27,12 @@ put_node(struct table *t, const json_t *picture, const json_t *gateway, size_t k
                "%s:%s",
                plain_name(picture, picture_word(node, "address")),
                picture_number(node, "port"));
+    if (picture_bool(node, "is_right") && picture_text(node, "why")[0] != 0) {
+        table_cell(t, 3, "not attached"); /* a healthy standby */
+        table_cell(t, 4, "standby");
+        table_cell(t, 5, "%s", picture_text(node, "why"));
+        return;
+    }
     table_cell(t,
                3,
                "%s%s%s",
@@ -37,7 +43,7 @@ put_node(struct table *t, const json_t *picture, const json_t *gateway, size_t k
     table_cell(t,
                5,
                "%s",
-               picture_bool(node, "is_right")                       ? picture_text(node, "why")
+               picture_bool(node, "is_right")                       ? ""
                : json_is_boolean(json_object_get(node, "is_right")) ? "MISMATCH"
                                                                     : "?");
 }
@@ -108,46 +114,6 @@ find_gateways(const struct answers *answers, bool *is_asked)
     return found;
 }
 
-/* Agents of earlier versions do not say who serves. A single machine needs no second gateway. */
-void
-render_gateway_problems(const struct answers *answers, FILE *to)
-{
-    bool is_asked;
-    const json_t *gateways = find_gateways(answers, &is_asked);
-    const size_t n = is_asked ? json_array_size(gateways) : 0;
-    const size_t n_members = json_array_size(json_object_get(picture_best(answers), "members"));
-    size_t n_serving = 0;
-
-    for (size_t i = 0; i < n; i++) {
-        const json_t *g = json_array_get(gateways, i);
-
-        n_serving += !json_is_false(json_object_get(g, "is_serving"));
-        if (picture_bool(g, "is_interpreting")) {
-            (void)fprintf(
-                to, "Pgpool-II %s " GATEWAY_INTERPRETING_WARNING "\n", picture_word(g, "address"));
-            (void)fputs(MANUAL_LINE("a-gateway-can-lose-writes"), to);
-        }
-        if (picture_bool(g, "is_full")) {
-            (void)fprintf(to,
-                          "Pgpool-II %s is full: all %lld sessions are in use; see "
-                          "PGPOOL_NUM_INIT_CHILDREN\n",
-                          picture_word(g, "address"),
-                          (long long)picture_int(g, "max_sessions"));
-            (void)fputs(MANUAL_LINE("too-many-clients"), to);
-        }
-    }
-    if (n > 0 && n_serving == 0) {
-        (void)fputs("No Pgpool-II serves: hactl gateway says why\n", to);
-        (void)fputs(MANUAL_LINE("a-gateway-that-serves-nobody"), to);
-    } else if (n_serving == 1 && n_members > 1) {
-        (void)fprintf(to,
-                      "Only one Pgpool-II serves, and its clients depend on its node: %s\n",
-                      n > 1 ? "hactl gateway says why"
-                            : "another one is down, or PGPOOL_REPLICAS is 1");
-        (void)fputs(MANUAL_LINE("a-gateway-that-serves-nobody"), to);
-    }
-}
-
 static bool
 are_all_right(const json_t *gateways)
 {
@@ -193,9 +159,59 @@ render_poolers(const struct context *c, const json_t *poolers)
     return is_well;
 }
 
+/* What the gateways' own probes have found. False when one does not serve. */
+static bool
+render_expected(const struct context *c, const json_t *expected)
+{
+    bool is_well = true;
+
+    for (size_t i = 0; i < json_array_size(expected); i++) {
+        const json_t *g = json_array_get(expected, i);
+
+        is_well = is_well && picture_bool(g, "is_serving");
+        if (!c->options.is_json) {
+            (void)fprintf(c->out,
+                          "%s on %s: %s\n",
+                          picture_word(g, "kind"),
+                          picture_word(g, "host"),
+                          picture_word(g, "why"));
+        }
+    }
+    return is_well;
+}
+
+static enum exit_status
+forget_vanished(struct context *c)
+{
+    struct change ch;
+    json_t *reply = NULL;
+    char done[80];
+
+    if (strcmp(c->options.words[0], "forget") != 0) {
+        (void)fputs("hactl: gateway: allowed: forget, or no argument\n", c->err);
+        return EXIT_USAGE;
+    }
+    enum exit_status status = change_init(&ch, c);
+
+    if (status != EXIT_YES) {
+        return status;
+    }
+    json_t *body = json_pack("{s:b}", "forget_gateways", true);
+
+    status = change_ask(&ch, "/hawser/findings", body, &reply);
+    (void)snprintf(
+        done, sizeof done, "gateways no longer expected: %s", picture_number(reply, "forgotten"));
+    json_decref(body);
+    json_decref(reply);
+    return change_report(&ch, status, done);
+}
+
 enum exit_status
 verb_gateway(struct context *c)
 {
+    if (c->options.n_words > 0) {
+        return forget_vanished(c);
+    }
     struct answers answers;
     const json_t *gateways;
     const json_t *poolers;
@@ -217,7 +233,10 @@ verb_gateway(struct context *c)
     }
     poolers = find_poolers(&answers);
     is_well = render_poolers(c, poolers);
-    if (json_array_size(gateways) + json_array_size(poolers) == 0) {
+    const json_t *expected = json_object_get(picture_best(&answers), "expected_gateways");
+
+    is_well = render_expected(c, expected) && is_well;
+    if (json_array_size(gateways) + json_array_size(poolers) + json_array_size(expected) == 0) {
         is_well = false;
         (void)fprintf(c->err, "hactl: the agents know no gateway (PGPOOL_HOSTS)\n");
     } else if (!is_asked) {

@@ -1,5 +1,6 @@
 /*
- * hactl doctor: what a support engineer would look at, judged, on one page.
+ * hactl doctor: the agents' findings by topic, the figures around them, and what can only be probed
+ * from here: who answers hactl, the agents' clocks and versions, and what needs a login.
  *
  * It changes nothing. It prints no secret, no value of a setting that could have one, and no text
  * of a statement, so the page can be sent to others.
@@ -14,15 +15,14 @@
 #include "tools/hactl/common/environment.h"
 #include "tools/hactl/common/printable.h"
 #include "tools/hactl/gateway/query.h"
-#include "tools/hactl/log/story.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/output/plain.h"
 #include "tools/hactl/status/advice.h"
+#include "tools/hactl/status/findings.h"
 #include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"
 
 #define CLOCKS_APART_MS 5000 /* the answers of one round may be three seconds apart */
-#define DISK_LOW_BYTES ((int64_t)1 << 30)
 #define CHANGES_AN_HOUR_MAX 3
 
 enum verdict { OK = 0, NOTE, WARNING, PROBLEM };
@@ -43,6 +43,7 @@ struct doctor {
     struct answers histories;
     const json_t *picture; /* the best of the statuses */
     const json_t *members;
+    json_t *of_agents; /* their findings that are not on the page yet */
     const char *topic; /* of the check that runs */
     json_t *findings;  /* [{"verdict", "topic", "text"}] */
     unsigned n[HA_COUNT_OF(VERDICTS)];
@@ -62,37 +63,70 @@ static void HA_PRINTF(3, 4) find(struct doctor *d, enum verdict verdict, const c
     d->n[verdict]++;
 }
 
-/* Each line that hactl status would print becomes a finding. One of the two functions is NULL. */
+/* Each line that hactl status would print. */
 static void
-find_lines(struct doctor *d,
-           enum verdict verdict,
-           void (*of_picture)(const json_t *picture, FILE *to),
-           void (*of_answers)(const struct answers *answers, FILE *to))
+find_lines(struct doctor *d, enum verdict verdict, void (*render)(const json_t *picture, FILE *to))
 {
     char *text = NULL;
     char *rest = NULL;
     size_t len = 0;
     FILE *to = MUST(open_memstream(&text, &len));
 
-    if (of_picture != NULL) {
-        of_picture(d->picture, to);
-    } else {
-        of_answers(&d->statuses, to);
-    }
+    render(d->picture, to);
     (void)fclose(to);
-    for (char *more; (more = strstr(text, "\n  ")) != NULL;) { /* it belongs to the line before */
-        const bool has_period = more > text && more[-1] == '.';
-
-        *more = '.';
-        memmove(has_period ? more : more + 1, more + 2, strlen(more + 2) + 1);
-    }
     for (char *line = strtok_r(text, "\n", &rest); line != NULL;
          line = strtok_r(NULL, "\n", &rest)) {
-        const size_t label = strlen(RENDER_WARNING); /* the verdict says that */
-
-        find(d, verdict, "%s", strncmp(line, RENDER_WARNING, label) == 0 ? line + label : line);
+        find(d, verdict, "%s", line);
     }
     free(text);
+}
+
+static void
+take_finding(struct doctor *d, const json_t *f)
+{
+    const char *severity = picture_text(f, "severity");
+    const char *see = picture_text(f, "see");
+    char *to_do = findings_say_to_do(f);
+    const size_t len = strlen(to_do);
+
+    d->topic = picture_word(f, "topic");
+    find(d,
+         strcmp(severity, "note") == 0      ? NOTE
+         : strcmp(severity, "warning") == 0 ? WARNING
+                                            : PROBLEM,
+         "%s%s%s%s%s",
+         picture_word(f, "text"),
+         len > 0 ? ". What to do: " : "",
+         to_do,
+         see[0] == 0                        ? ""
+         : len > 0 && to_do[len - 1] == '.' ? " See "
+                                            : ". See ",
+         see);
+    json_t *entry = json_array_get(d->findings, json_array_size(d->findings) - 1);
+
+    (void)json_object_set(entry, "code", json_object_get(f, "code"));
+    free(to_do);
+}
+
+/* Those of the topic at hand, or all that are left for NULL. The checks of the primary and of the
+ * failover say what the agents advise in the words of whoever calls hactl. */
+static void
+take_findings(struct doctor *d, const char *topic)
+{
+    json_t *left = json_array();
+
+    for (size_t i = 0; i < json_array_size(d->of_agents); i++) {
+        json_t *f = json_array_get(d->of_agents, i);
+
+        if (topic != NULL && strcmp(picture_text(f, "topic"), topic) != 0) {
+            (void)json_array_append(left, f);
+        } else if (!picture_bool(f, "has_advice") && !picture_bool(f, "is_unready")) {
+            take_finding(d, f);
+        }
+    }
+    json_decref(d->of_agents);
+    d->of_agents = left;
+    d->topic = topic;
 }
 
 static bool
@@ -123,7 +157,8 @@ check_primary(struct doctor *d)
         find(d, PROBLEM, "commits wait: %s. %s. %s", advice.why, advice.cost, advice.act);
         return;
     }
-    if (strcmp(advice.code, "primary_unreachable") == 0) {
+    if (strcmp(advice.code, "primary_unreachable") == 0 ||
+        strcmp(advice.code, "primary_sick") == 0) {
         find(d, PROBLEM, "%s. %s", advice.why, advice.act);
         return;
     }
@@ -149,23 +184,14 @@ check_failover(struct doctor *d)
          "%s: %s",
          is_ready ? "ready" : "not ready",
          picture_word(d->picture, "readiness.text"));
-    if (picture_bool(d->picture, "is_paused")) {
-        find(d, WARNING, "paused: no failover or switchover until hactl resume");
-    }
 }
 
 static void
 check_guarantee(struct doctor *d)
 {
-    const bool is_off = strcmp(picture_text(d->picture, "sync.mode"), "off") == 0;
     const bool is_held = strcmp(picture_text(d->picture, "sync.commits"), "held") == 0;
 
-    find(d,
-         is_off    ? NOTE
-         : is_held ? OK
-                   : WARNING,
-         "%s",
-         picture_word(d->picture, "sync.guarantee"));
+    find(d, is_held ? OK : NOTE, "%s", picture_word(d->picture, "sync.guarantee"));
 }
 
 static void
@@ -181,9 +207,6 @@ check_members(struct doctor *d)
 
         n += !picture_bool(m, "is_reader");
         n_fresh += !picture_bool(m, "is_reader") && picture_bool(m, "is_fresh");
-        if (!picture_bool(m, "is_fresh") && !picture_is_unwatched(m)) {
-            find(d, PROBLEM, "%s does not answer the others", picture_word(m, "name"));
-        }
     }
     for (size_t i = 0; i < d->statuses.n; i++) {
         const struct answer *a = &d->statuses.at[i];
@@ -201,7 +224,7 @@ check_members(struct doctor *d)
              is_json ? "Raft has no leader" : "the agents have no majority");
     } else {
         find(d,
-             n_fresh > n / 2 + 1 ? OK : WARNING,
+             n_fresh > n / 2 + 1 ? OK : NOTE,
              "%zu of %zu answer, and the majority %s the loss of one more%s%s",
              n_fresh,
              n,
@@ -214,40 +237,18 @@ check_members(struct doctor *d)
 static void
 check_standbys(struct doctor *d)
 {
-    const int64_t max_lag = picture_int(d->picture, "declaration.max_lag");
-
     for (size_t i = 0; i < json_array_size(d->members); i++) {
         const json_t *m = json_array_get(d->members, i);
-        const bool is_delayed = json_object_get(json_object_get(m, "tags"), "delay") != NULL;
-        const bool lags = !is_delayed && max_lag > 0 && picture_int(m, "replay_lag") > max_lag;
 
-        if (!is_live_database(m) ||
-            (strcmp(picture_text(m, "role"), "replica") != 0 && !picture_bool(m, "is_reader"))) {
-            continue;
-        }
-        if (!picture_bool(m, "is_streaming")) {
+        if (is_live_database(m) && picture_bool(m, "is_streaming")) {
             find(d,
-                 is_delayed ? NOTE : PROBLEM,
-                 "%s does not stream: %s (rule %s)",
+                 OK,
+                 "%s streams from %s, and has %s bytes to replay",
                  picture_word(m, "name"),
-                 picture_word(m, "why"),
-                 picture_number(m, "rule"));
-            continue;
+                 picture_word(picture_member(d->picture, picture_text(m, "upstream")), "name"),
+                 picture_number(m, "replay_lag"));
         }
-        find(d,
-             lags ? WARNING : OK,
-             "%s streams from %s, and has %s bytes to replay%s",
-             picture_word(m, "name"),
-             picture_word(picture_member(d->picture, picture_text(m, "upstream")), "name"),
-             picture_number(m, "replay_lag"),
-             lags ? ", more than HA_MAX_LAG" : "");
     }
-}
-
-static void
-check_health(struct doctor *d)
-{
-    find_lines(d, PROBLEM, render_sick, NULL);
 }
 
 static void
@@ -268,13 +269,13 @@ check_disks(struct doctor *d)
         return;
     }
     find(d,
-         picture_int(fullest, "disk_free") < DISK_LOW_BYTES ? WARNING : OK,
+         OK,
          "%s has the least room for its data: %lld MB",
          picture_word(fullest, "name"),
          (long long)(picture_int(fullest, "disk_free") >> 20));
 }
 
-/* The agents judge these figures, and their warnings are among the drift. */
+/* The agents judge these figures, and their warnings are among the findings. */
 static void
 check_vacuum(struct doctor *d)
 {
@@ -304,79 +305,35 @@ check_backups(struct doctor *d)
                            picture_bool(d->picture, "backups.drill.is_good");
 
     if (json_object_get(d->picture, "backups") != NULL) {
-        find_lines(d, is_proven ? OK : WARNING, render_backups, NULL);
+        find_lines(d, is_proven ? OK : NOTE, render_backups);
     }
-}
-
-static void
-check_drift(struct doctor *d)
-{
-    find_lines(d, WARNING, render_warnings, NULL);
-}
-
-static void
-print_access_problems(const struct answers *answers, FILE *to)
-{
-    (void)render_access_problems(answers, to);
-}
-
-static void
-check_settings(struct doctor *d)
-{
-    find_lines(d, WARNING, render_pending, NULL);
-    find_lines(d, PROBLEM, NULL, render_settings_problems);
-    find_lines(d, PROBLEM, NULL, print_access_problems);
-    find_lines(d, PROBLEM, NULL, render_catalog_problems);
 }
 
 static void
 check_schedules(struct doctor *d)
 {
-    const json_t *all = json_object_get(d->picture, "scheduled");
-    enum verdict verdict = NOTE;
-
-    for (size_t i = 0; i < json_array_size(all); i++) {
-        if (strcmp(picture_text(json_array_get(all, i), "phase"), "missed") == 0) {
-            verdict = WARNING;
-        }
-    }
-    find_lines(d, verdict, render_schedules, NULL);
+    find_lines(d, NOTE, render_schedules);
 }
 
 static void
 check_gateways(struct doctor *d)
 {
     const json_t *gateways = json_object_get(picture_governor(&d->statuses), "gateways");
-    const json_t *poolers = NULL;
+    const json_t *expected = json_object_get(d->picture, "expected_gateways");
 
     for (size_t i = 0; i < json_array_size(gateways); i++) {
         const json_t *g = json_array_get(gateways, i);
 
-        find(d,
-             picture_bool(g, "is_right") ? OK : PROBLEM,
-             "%s: %s",
-             picture_word(g, "address"),
-             picture_word(g, "why"));
-        if (picture_text(g, "warning")[0] != 0) {
-            find(d, WARNING, "%s: %s", picture_word(g, "address"), picture_text(g, "warning"));
+        if (picture_bool(g, "is_right")) {
+            find(d, OK, "%s: %s", picture_word(g, "address"), picture_word(g, "why"));
         }
     }
-    find_lines(d, WARNING, NULL, render_gateway_problems);
-    for (size_t i = 0; i < d->statuses.n; i++) { /* only the holder's agent hears them */
-        const json_t *page = d->statuses.at[i].json;
+    for (size_t i = 0; i < json_array_size(expected); i++) {
+        const json_t *g = json_array_get(expected, i);
 
-        if (strcmp(picture_text(page, "agent.address"), picture_text(d->picture, "holder")) == 0) {
-            poolers = json_object_get(page, "poolers");
+        if (picture_bool(g, "is_serving")) {
+            find(d, OK, "%s: %s", picture_word(g, "host"), picture_word(g, "why"));
         }
-    }
-    for (size_t i = 0; i < json_array_size(poolers); i++) {
-        const char *state = picture_word(json_array_get(poolers, i), "state");
-
-        find(d,
-             strcmp(state, "silent") == 0 ? PROBLEM : OK,
-             "%s: %s",
-             picture_word(json_array_get(poolers, i), "name"),
-             state);
     }
 }
 
@@ -386,10 +343,6 @@ check_security(struct doctor *d)
     int64_t first_s = INT64_MAX;
     char when[TIMESTAMP_MAX];
 
-    find_lines(d, PROBLEM, NULL, render_certificates);
-    find_lines(d, PROBLEM, NULL, render_audit_problems);
-    find_lines(d, WARNING, NULL, render_secrets);
-    find_lines(d, WARNING, NULL, render_restart_waits);
     for (size_t i = 0; i < d->explains.n; i++) {
         const int64_t expiry_s = picture_int(d->explains.at[i].json, "certificate_expiry_s");
 
@@ -407,7 +360,7 @@ check_versions(struct doctor *d)
     int64_t oldest = INT64_MAX;
     int64_t newest = 0;
 
-    find_lines(d, WARNING, render_update, NULL);
+    find_lines(d, WARNING, render_update);
     for (size_t i = 0; i < d->explains.n; i++) {
         const int64_t version = picture_int(d->explains.at[i].json, "server_version");
 
@@ -476,19 +429,10 @@ check_history(struct doctor *d)
 }
 
 static void
-check_logs(struct doctor *d)
+check_receivers(struct doctor *d)
 {
-    find_lines(d, WARNING, NULL, story_print_hook_problems);
-    for (size_t i = 0; i < d->statuses.n; i++) {
-        const json_t *agent = json_object_get(d->statuses.at[i].json, "agent");
-
-        if (picture_int(agent, "log_lost") > 0) {
-            find(d,
-                 WARNING,
-                 "%s has dropped %s lines, because its output is read too slowly",
-                 picture_word(agent, "node"),
-                 picture_number(agent, "log_lost"));
-        }
+    if (json_array_size(json_object_get(d->picture, "receivers")) > 0) {
+        find(d, OK, "%s", picture_word(d->picture, "verdict.told"));
     }
 }
 
@@ -578,27 +522,28 @@ check_postgres(struct doctor *d)
 
 static const struct {
     const char *topic;
-    void (*run)(struct doctor *d);
-    const char *if_nothing; /* may be NULL */
+    void (*run)(struct doctor *d); /* may be NULL, */
+    const char *if_nothing;        /* and so may this */
 } CHECKS[] = {
     {"Primary", check_primary, NULL},
     {"Failover", check_failover, NULL},
     {"Guarantee", check_guarantee, NULL},
     {"Members", check_members, NULL},
     {"Standbys", check_standbys, NULL},
-    {"Health", check_health, "no server that answers is sick or stuck"},
+    {"Health", NULL, "no server that answers is sick or stuck"},
     {"Disks", check_disks, NULL},
     {"Vacuum", check_vacuum, NULL},
     {"Backups", check_backups, NULL},
-    {"Drift", check_drift, "no member differs from the others or from the declaration"},
-    {"Settings", check_settings, "none is refused, and none waits for a restart"},
+    {"Drift", NULL, "no member differs from the others or from the declaration"},
+    {"Settings", NULL, "none is refused, and none waits for a restart"},
     {"Schedules", check_schedules, "nothing is scheduled"},
     {"Gateways", check_gateways, "the agents know none"},
     {"Security", check_security, NULL},
     {"Versions", check_versions, NULL},
     {"Clocks", check_clocks, "those of the agents agree"},
     {"History", check_history, NULL},
-    {"Logs, hooks", check_logs, "no agent has dropped a line, and no hook fails"},
+    {"Logs, hooks", NULL, "no agent has dropped a line, and no hook fails"},
+    {"Notifications", check_receivers, NULL},
     {"PostgreSQL", check_postgres, NULL},
 };
 
@@ -626,7 +571,7 @@ print_page(const struct doctor *d)
             v++;
         }
         (void)fprintf(c->out,
-                      "%s%-7s%s  %-12s  ",
+                      "%s%-7s%s  %-13s ",
                       c->has_color ? VERDICTS[v].color : "",
                       VERDICTS[v].label,
                       c->has_color ? "\x1b[0m" : "",
@@ -650,15 +595,21 @@ verb_doctor(struct context *c)
     client_ask_all(&c->agents, "/hawser/history", &d.histories);
     d.members = json_object_get(d.picture, "members");
     d.findings = json_array();
+    d.of_agents = findings_gather(&d.statuses, d.picture);
     for (size_t i = 0; i < HA_COUNT_OF(CHECKS); i++) {
         const size_t n_before = json_array_size(d.findings);
 
         d.topic = CHECKS[i].topic;
-        CHECKS[i].run(&d);
+        take_findings(&d, CHECKS[i].topic);
+        if (CHECKS[i].run != NULL) {
+            CHECKS[i].run(&d);
+        }
         if (json_array_size(d.findings) == n_before && CHECKS[i].if_nothing != NULL) {
             find(&d, OK, "%s", CHECKS[i].if_nothing);
         }
     }
+    take_findings(&d, NULL);
+    json_decref(d.of_agents);
     if (c->options.is_json) {
         render_json(d.findings, c->out);
     } else {

@@ -139,20 +139,3 @@ story_print_log_line(const json_t *line, FILE *to)
     }
     (void)fprintf(to, " %s\n", picture_text(line, "msg"));
 }
-
-void
-story_print_hook_problems(const struct answers *answers, FILE *to)
-{
-    for (size_t i = 0; i < answers->n; i++) {
-        const json_t *page = answers->at[i].json;
-        const char *problem = picture_text(page, "agent.hook_problem");
-
-        if (problem[0] != 0) {
-            (void)fprintf(to,
-                          "Hook on %s (hactl log --postgres has its output): %s\n",
-                          picture_word(page, "agent.node"),
-                          problem);
-            (void)fputs(MANUAL_LINE("a-hook-fails"), to);
-        }
-    }
-}

@@ -14,7 +14,4 @@ json_t *story_of_events(const struct answers *answers);
 void story_print_event(const json_t *event, bool is_verbose, FILE *to);
 void story_print_log_line(const json_t *line, FILE *to);
 
-/* Of answers to /hawser/status: a line for each agent that has a problem with a hook. */
-void story_print_hook_problems(const struct answers *answers, FILE *to);
-
 #endif

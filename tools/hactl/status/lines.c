@@ -9,7 +9,7 @@
 #include "tools/hactl/output/progress.h"
 #include "tools/hactl/status/render.h"
 
-/* ---- tags, schedules and the agents' own settings ---- */
+/* ---- tags and schedules ---- */
 
 static void
 print_member(const json_t *member, json_t *tags, FILE *to)
@@ -60,38 +60,13 @@ render_schedules(const json_t *picture, FILE *to)
         const json_t *one = json_array_get(all, i);
         const char *phase = picture_text(one, "phase");
 
-        if (strcmp(phase, "missed") == 0) {
-            (void)fprintf(to,
-                          "Missed: %s: %s. Schedule it again, or type: hactl flush %s\n",
-                          picture_word(one, "text"),
-                          picture_word(one, "why"),
-                          picture_word(one, "action"));
-            (void)fputs(MANUAL_LINE("a-scheduled-action-was-missed"), to);
-        } else {
+        if (strcmp(phase, "missed") != 0) { /* that is a finding */
             (void)fprintf(to,
                           "Scheduled: %s%s\n",
                           picture_word(one, "text"),
                           strcmp(phase, "begun") == 0   ? "; it has begun"
                           : picture_bool(one, "is_due") ? "; it is due, and waits up to ten minutes"
                                                         : "");
-        }
-    }
-}
-
-void
-render_settings_problems(const struct answers *answers, FILE *to)
-{
-    for (size_t i = 0; i < answers->n; i++) {
-        const json_t *page = answers->at[i].json;
-        const char *problem = picture_text(page, "agent.settings_problem");
-
-        if (problem[0] != 0) {
-            (void)fprintf(to,
-                          "Agent: %s leaves out a setting: %s (rule %d)\n",
-                          picture_word(page, "agent.node"),
-                          problem,
-                          RULE_SETTINGS_REFUSED);
-            (void)fputs(MANUAL_LINE("a-setting-is-refused"), to);
         }
     }
 }
@@ -120,97 +95,7 @@ render_access_problems(const struct answers *answers, FILE *to)
     return n;
 }
 
-void
-render_catalog_problems(const struct answers *answers, FILE *to)
-{
-    const json_t *problems = json_object_get(picture_primary_agent(answers), "catalog_problems");
-
-    for (size_t i = 0; i < json_array_size(problems); i++) {
-        const json_t *p = json_array_get(problems, i);
-
-        (void)fprintf(to,
-                      "Not as declared: %s \"%s\": %s (rule %d)\n",
-                      picture_word(p, "section"),
-                      picture_word(p, "name"),
-                      picture_word(p, "why"),
-                      RULE_NOT_AS_DECLARED);
-        (void)fputs(MANUAL_LINE("a-role-or-database-is-not-as-declared"), to);
-    }
-}
-
-/* ---- the audit, restarts and secrets ---- */
-
-void
-render_audit_problems(const struct answers *answers, FILE *to)
-{
-    for (size_t i = 0; i < answers->n; i++) {
-        const json_t *page = answers->at[i].json;
-        const char *problem = picture_text(page, "agent.audit_problem");
-
-        if (problem[0] != 0) {
-            (void)fprintf(to,
-                          "Audit not written: %s: %s (rule %d)\n",
-                          picture_word(page, "agent.node"),
-                          problem,
-                          RULE_AUDIT_NOT_WRITTEN);
-            (void)fputs(MANUAL_LINE("audit-not-written"), to);
-        }
-    }
-}
-
-void
-render_restart_waits(const struct answers *answers, FILE *to)
-{
-    for (size_t i = 0; i < answers->n; i++) {
-        const json_t *page = answers->at[i].json;
-        const char *why = picture_text(page, "agent.restart_waits");
-
-        if (why[0] != 0) {
-            (void)fprintf(to,
-                          "Restart waits: %s: %s. To wait a minute at most, type there: "
-                          "systemctl restart hawser-agent\n",
-                          picture_word(page, "agent.node"),
-                          why);
-            (void)fputs(MANUAL_LINE("a-stop-restart-or-switchover-waits"), to);
-        }
-        if (picture_text(page, "agent.stop_waits")[0] != 0) {
-            (void)fprintf(to,
-                          "Stop waits: %s: %s. It stops within a minute\n",
-                          picture_word(page, "agent.node"),
-                          picture_text(page, "agent.stop_waits"));
-            (void)fputs(MANUAL_LINE("a-stop-restart-or-switchover-waits"), to);
-        }
-    }
-}
-
-/* Each agent knows only its own. */
-void
-render_secrets(const struct answers *answers, FILE *to)
-{
-    for (size_t i = 0; i < answers->n; i++) {
-        const json_t *agent = json_object_get(answers->at[i].json, "agent");
-        const json_t *names = json_object_get(agent, "secrets_rotating");
-        const char *fault = picture_text(agent, "secrets_fault");
-        const char *node = picture_word(agent, "node");
-
-        if (fault[0] != 0) {
-            (void)fprintf(to, "Secrets: %s keeps its former ones: %s\n", node, fault);
-            (void)fputs(MANUAL_LINE("a-secret-is-refused-or-has-two-generations"), to);
-        }
-        if (json_array_size(names) == 0) {
-            continue;
-        }
-        (void)fprintf(to, "Secrets: %s accepts two generations of:", node);
-        for (size_t k = 0; k < json_array_size(names); k++) {
-            const char *name = json_string_value(json_array_get(names, k));
-
-            (void)fprintf(to, " %s", name == NULL ? "?" : name);
-        }
-        (void)fputs("\n" MANUAL_LINE("a-secret-is-refused-or-has-two-generations"), to);
-    }
-}
-
-/* ---- backups and a restore; what has failed is among the drift ---- */
+/* ---- backups and a restore; what has failed is among the findings ---- */
 
 static void
 render_restoring(const json_t *picture, FILE *to)

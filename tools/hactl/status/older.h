@@ -19,4 +19,11 @@ json_t *older_alerts(const json_t *picture);
 /* For an entry of "drift". These agents give no rule, so the sentence as it was released counts. */
 bool older_says_restore_ignored(const json_t *warning);
 
+/* In place of "findings": what is about the cluster, and what an agent knows only of itself. */
+json_t *older_findings(const json_t *picture);
+json_t *older_own_findings(const json_t *page);
+
+/* Adds the finding for an entry of "drift" or "alerts". */
+void older_add_warning(json_t *list, const json_t *warning);
+
 #endif

@@ -7,7 +7,6 @@
 #include "base/manual.h"
 #include "tools/hactl/output/plain.h"
 #include "tools/hactl/output/table.h"
-#include "tools/hactl/status/older.h"
 
 #define TOPOLOGY_LINES_MAX 80
 #define TITLE_MAX 160
@@ -336,73 +335,6 @@ print_sync(const json_t *p, FILE *to)
         (void)fprintf(to, "; HA_SYNC_COUNT asks for %s", picture_number(p, "sync.wanted"));
     }
     (void)fputc('\n', to);
-    if (strcmp(commits, "overridden") == 0 || strcmp(commits, "asynchronous") == 0) {
-        (void)fputs(MANUAL_LINE("not-guaranteed"), to);
-    }
-}
-
-void
-render_warnings(const json_t *p, FILE *to)
-{
-    const json_t *list = list_of(p, "drift");
-
-    if (!json_is_array(list)) {
-        (void)fputs(RENDER_WARNING "?\n", to);
-    }
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *d = json_array_get(list, i);
-
-        (void)fprintf(
-            to, RENDER_WARNING "%s: %s\n", picture_text(d, "name"), picture_text(d, "what"));
-        if (picture_text(d, "do")[0] != 0) { /* agents of earlier versions do not say it */
-            (void)fprintf(to, "  What to do: %s\n", picture_text(d, "do"));
-        }
-        if (picture_text(d, "see")[0] != 0) {
-            (void)fprintf(to, MANUAL_SEE "%s\n", picture_text(d, "see"));
-        }
-    }
-}
-
-void
-render_pending(const json_t *picture, FILE *to)
-{
-    const json_t *members = list_of(picture, "members");
-    bool is_pending = false;
-
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *m = json_array_get(members, i);
-        const char *names = picture_text(m, "settings.pending_restart");
-
-        if (picture_bool(m, "is_fresh") && names[0] != 0) {
-            (void)fprintf(to,
-                          "Pending restart: %s: %s (hactl restart --pending)\n",
-                          picture_word(m, "name"),
-                          names);
-            is_pending = true;
-        }
-    }
-    if (is_pending) {
-        (void)fputs(MANUAL_LINE("pending-restart"), to);
-    }
-}
-
-void
-render_sick(const json_t *picture, FILE *to)
-{
-    json_t *alerts = older_is_author(picture) ? older_alerts(picture)
-                                              : json_incref(json_object_get(picture, "alerts"));
-
-    for (size_t i = 0; i < json_array_size(alerts); i++) {
-        const json_t *a = json_array_get(alerts, i);
-
-        (void)fprintf(to,
-                      "%s: %s: %s\n" MANUAL_SEE "%s\n",
-                      picture_word(a, "title"),
-                      picture_word(a, "name"),
-                      picture_word(a, "what"),
-                      picture_word(a, "see"));
-    }
-    json_decref(alerts);
 }
 
 void
@@ -413,41 +345,14 @@ render_summary(const json_t *picture, bool is_verbose, FILE *to)
     print_mile(picture, to);
     render_tags(picture, to);
     render_backups(picture, to);
-    render_warnings(picture, to);
-    render_pending(picture, to);
     render_schedules(picture, to);
-    render_sick(picture, to);
     render_update(picture, to);
     render_upgrade(picture, false, to);
-    if (!json_is_boolean(json_object_get(picture, "is_paused"))) {
-        (void)fputs("Paused: ?\n", to);
-    } else if (picture_bool(picture, "is_paused")) {
-        (void)fputs("Paused: no failover or switchover; hactl resume ends it\n", to);
-        (void)fputs(MANUAL_LINE("paused"), to);
-    }
     if (is_verbose) {
         (void)fprintf(to, "Cluster ID: %s\n", picture_word(picture, "cluster_id"));
         print_declaration(picture, to);
         print_reign(picture, to);
         render_level(picture, to);
-    }
-}
-
-void
-render_certificates(const struct answers *answers, FILE *to)
-{
-    for (size_t i = 0; i < answers->n; i++) {
-        const json_t *page = answers->at[i].json;
-        const char *problem = picture_text(page, "agent.certificate_problem");
-
-        if (problem[0] != 0) {
-            (void)fprintf(to,
-                          "Certificate: %s: %s (rule %d)\n",
-                          picture_word(page, "agent.node"),
-                          problem,
-                          RULE_CERTIFICATE_PROBLEM);
-            (void)fputs(MANUAL_LINE("a-certificate-cannot-be-used-or-expires-soon"), to);
-        }
     }
 }
 

@@ -6,33 +6,20 @@
 
 #include "tools/hactl/common/picture.h"
 
-void render_audit_problems(const struct answers *answers, FILE *to);
-
 /* A line for each agent that has refused lines of pg_hba or pg_ident. Returns how many. */
 size_t render_access_problems(const struct answers *answers, FILE *to);
 
-/* A line for each role or database that the primary has not been able to make as declared. */
-void render_catalog_problems(const struct answers *answers, FILE *to);
 /* hactl status: the members, and the lines below them, which are yet to go through plain.h. */
 void render_table(const json_t *picture, bool has_color, bool is_verbose, FILE *to);
 void render_summary(const json_t *picture, bool is_verbose, FILE *to);
 /* Lines of the status, which hactl doctor shows too. Each prints nothing if there is nothing. */
-#define RENDER_WARNING "Warning: "
-void render_warnings(const json_t *picture, FILE *to);
-void render_pending(const json_t *picture, FILE *to);
 void render_schedules(const json_t *picture, FILE *to);
 void render_backups(const json_t *picture, FILE *to);
-void render_sick(const json_t *picture, FILE *to);
-void render_restart_waits(const struct answers *answers, FILE *to);
-void render_gateway_problems(const struct answers *answers, FILE *to); /* gateway.c */
-void render_secrets(const struct answers *answers, FILE *to);
 void render_update(const json_t *picture, FILE *to); /* while the way back from one is open */
 void render_level(const json_t *picture, FILE *to);  /* the one in force, and what comes next */
 void render_levels(const json_t *picture, FILE *to); /* of each member */
-void render_certificates(const struct answers *answers, FILE *to); /* each knows only its own */
 /* Lines with the members' tags and the pinned settings, where there are any. */
 void render_tags(const json_t *picture, FILE *to);
-void render_settings_problems(const struct answers *answers, FILE *to); /* each knows its own */
 /* One line; unless `is_whole`, only while something is left to do. */
 void render_upgrade(const json_t *picture, bool is_whole, FILE *to);
 void render_members(const json_t *picture, FILE *to);

@@ -10,13 +10,13 @@
 #include "tools/hactl/common/selection.h"
 #include "tools/hactl/common/stranger.h"
 #include "tools/hactl/gateway/uri.h"
-#include "tools/hactl/log/story.h"
 #include "tools/hactl/membership/members.h"
 #include "tools/hactl/membership/move.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/output/plain.h"
 #include "tools/hactl/site/site.h"
 #include "tools/hactl/status/advice.h"
+#include "tools/hactl/status/findings.h"
 #include "tools/hactl/status/identity.h"
 #include "tools/hactl/status/list.h"
 #include "tools/hactl/status/render.h"
@@ -108,10 +108,15 @@ why_json(const struct advice *advice)
 
 /* The picture with why there is no primary, and what to do. Advice and notice may be NULL. */
 static void
-print_json(const struct context *c, const json_t *best, const struct advice *advice, json_t *notice)
+print_json(const struct context *c,
+           const json_t *best,
+           const struct advice *advice,
+           json_t *notice,
+           json_t *findings)
 {
     json_t *copy = json_deep_copy(best);
 
+    (void)json_object_set(copy, "findings", findings);
     if (notice != NULL) {
         (void)json_object_set(copy, "notice", notice);
     }
@@ -203,6 +208,74 @@ print_readiness(const struct context *c, const json_t *best, const struct advice
     draft_print(&d, c, best, c->out);
 }
 
+/* The finding that the verdict rests on, or NULL. */
+static const json_t *
+deciding_finding(const json_t *best, const json_t *findings)
+{
+    const char *id = picture_text(best, "verdict.finding");
+
+    for (size_t i = 0; i < json_array_size(findings) && id[0] != 0; i++) {
+        if (strcmp(picture_text(json_array_get(findings, i), "id"), id) == 0) {
+            return json_array_get(findings, i);
+        }
+    }
+    return NULL;
+}
+
+/* Can applications write? The agents' advice has lines of its own. */
+static void
+print_writes(const struct context *c, const json_t *best, const json_t *finding)
+{
+    if (picture_text(best, "verdict.line")[0] != 0) {
+        plain_printf(best, c->out, "%s\n", picture_text(best, "verdict.line"));
+    } else if (finding != NULL && !picture_bool(finding, "has_advice")) {
+        (void)fputs(c->has_color ? "\x1b[31;1mWrites fail\x1b[0m: " : "Writes fail: ", c->out);
+        findings_print_one(c, best, finding, false);
+    }
+}
+
+static void
+print_promises(const struct context *c, const json_t *best)
+{
+    static const char *const LINES[][2] = {{"Commits", "verdict.commits"},
+                                           {"Proven backup", "verdict.backup"},
+                                           {"Notifications", "verdict.told"}};
+
+    for (size_t i = 0; i < HA_COUNT_OF(LINES); i++) {
+        if (picture_text(best, LINES[i][1])[0] != 0) {
+            (void)fprintf(c->out, "%s: %s\n", LINES[i][0], picture_text(best, LINES[i][1]));
+        }
+    }
+}
+
+/* Notes, and what the lines above the table say, are left out. */
+static void
+print_findings(const struct context *c,
+               const json_t *best,
+               const json_t *findings,
+               const json_t *first)
+{
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        const json_t *f = json_array_get(findings, i);
+
+        if (f != first && strcmp(picture_text(f, "severity"), "note") != 0 &&
+            !picture_bool(f, "has_advice") && !picture_bool(f, "is_unready")) {
+            findings_print_one(c, best, f, true);
+        }
+    }
+}
+
+static enum exit_status
+exit_status_of(const json_t *best, const json_t *notice)
+{
+    const json_t *is_ready = json_object_get(json_object_get(best, "readiness"), "is_ready");
+
+    if (json_is_false(is_ready) || strcmp(picture_text(notice, "code"), "two_clusters") == 0) {
+        return EXIT_NOT_READY;
+    }
+    return strcmp(picture_text(best, "verdict.writes"), "fail") == 0 ? EXIT_WRITES_FAIL : EXIT_YES;
+}
+
 static void
 print_status(const struct context *c, const json_t *best)
 {
@@ -219,26 +292,6 @@ print_topology(const struct context *c, const json_t *best)
     render_topology(best, c->out);
 }
 
-/* What each agent knows only of itself. */
-static void
-print_own_problems(const struct context *c, const struct answers *answers, const json_t *best)
-{
-    struct draft d;
-    FILE *to = draft_open(&d);
-
-    render_certificates(answers, to);
-    site_print(answers, best, to);
-    render_settings_problems(answers, to);
-    render_audit_problems(answers, to);
-    story_print_hook_problems(answers, to);
-    (void)render_access_problems(answers, to);
-    render_catalog_problems(answers, to);
-    render_gateway_problems(answers, to);
-    render_secrets(answers, to);
-    render_restart_waits(answers, to);
-    draft_print(&d, c, NULL, c->out);
-}
-
 /* Asks, and shows the cluster one way or another; EXIT_NO while it has no primary. */
 static enum exit_status
 show_cluster(struct context *c,
@@ -253,15 +306,13 @@ show_cluster(struct context *c,
 
     if (best != NULL) {
         const bool is_lost = advice_read(&answers, best, &advice);
-        const json_t *is_ready = json_object_get(json_object_get(best, "readiness"), "is_ready");
         json_t *notice = identity_notice(c, &answers, best);
-        const bool is_split = strcmp(picture_text(notice, "code"), "two_clusters") == 0;
+        json_t *findings = findings_gather(&answers, best);
+        const json_t *first = has_verdict && !is_lost ? deciding_finding(best, findings) : NULL;
 
-        status = is_lost                                                ? EXIT_NO
-                 : has_verdict && (json_is_false(is_ready) || is_split) ? EXIT_NOT_READY
-                                                                        : EXIT_YES;
+        status = is_lost ? EXIT_NO : has_verdict ? exit_status_of(best, notice) : EXIT_YES;
         if (c->options.is_json) {
-            print_json(c, best, is_lost ? &advice : NULL, notice);
+            print_json(c, best, is_lost ? &advice : NULL, notice, findings);
         } else {
             identity_print(notice, c->out);
             if (is_lost && identity_replaces_advice(notice, best)) {
@@ -270,14 +321,19 @@ show_cluster(struct context *c,
                 print_outage(c, best, NO_PRIMARY, &advice, c->out);
                 (void)fputs(MANUAL_LINE("there-is-no-primary"), c->out);
             } else if (has_verdict) {
+                print_writes(c, best, first);
                 print_readiness(c, best, &advice);
+                print_promises(c, best);
             }
             print(c, best);
+            print_findings(c, best, findings, first);
             advice_print_dissent(&answers, best, draft_open(&d));
             draft_print(&d, c, best, c->out);
-            print_own_problems(c, &answers, best);
+            site_print(&answers, best, draft_open(&d));
+            draft_print(&d, c, NULL, c->out);
             tell_waiting(c, &answers);
         }
+        json_decref(findings);
         json_decref(notice);
     }
     answers_free(&answers);

@@ -62,7 +62,7 @@ it_names_the_successor_and_the_loss(void **unused)
         said_by(N2)->pg.replay_lsn = said_by(N3)->pg.replay_lsn = 0x100;
         expect(true, "n2 takes over after it has replayed 79 MB");
         policy(&core, FAILOVER_DECLARED);
-        expect(true, "writes would stop until you run hactl switchover; then n2 takes over");
+        expect(true, "after you run hactl switchover, n2 takes over");
         commits_wait_for(SYNC_ON, 1);
         expect(true, "n2 takes over, nothing lost");
     }

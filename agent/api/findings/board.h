@@ -1,0 +1,28 @@
+/*
+ * board.h - what an agent remembers for its findings, and has heard from the other agents.
+ *
+ * agent/shell/findings keeps it up to date, and agent/api only reads it. No rule acts on it.
+ */
+#ifndef HA_API_BOARD_H
+#define HA_API_BOARD_H
+
+#include <jansson.h>
+
+#include "agent/api/gateway/gateway_roll.h"
+#include "base/err.h"
+
+struct api_board {
+    json_t *since;   /* by a finding's id: Unix time in ms */
+    json_t *reports; /* by address: that agent's last report, with "heard_ms" */
+    json_t *mutes;   /* by code: {"until_ms", "set_ms"} */
+    /* Of this agent: [{"name", "is_heartbeat", "problem", "test"}]. */
+    json_t *receivers;
+    bool has_hooks;      /* or a webhook */
+    bool has_all_events; /* HA_EVENTS=all: those get findings too */
+    struct gateway_roll gateways;
+    struct mono serving_since; /* of the present primary; 0 = none serves */
+    /* The whole message of PostgreSQL's last operation, if that has failed. */
+    char failure[2 * HA_ERR_TEXT_MAX];
+};
+
+#endif

@@ -1,0 +1,379 @@
+/*
+ * The findings that every agent can make from the replicated state and the members' statuses.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/api/api_json.h"
+#include "agent/api/backup/backup_json.h"
+#include "agent/api/findings/board.h"
+#include "agent/api/findings/finders.h"
+#include "agent/api/findings/receivers.h"
+#include "agent/api/schedule/schedule_pages.h"
+#include "agent/api/status/api_advice.h"
+#include "store/state/reign_cause.h"
+#include "store/state/upgrade.h"
+#include "store/state/voters.h"
+
+#define SWITCHOVER_S 60
+#define REBOOT_S 600
+#define LONG_WORK_S 3600 /* an upgrade, or the first data from a restore */
+#define FAILOVER_SHOWN_MS 600000
+
+#define EACH_MEMBER(m, p)                                                                          \
+    for (const struct picture_member *m = (p)->members; m < (p)->members + (p)->n; m++)
+
+static const struct picture_member *
+head_of(const struct picture *p)
+{
+    return p->leader != NULL ? p->leader : p->standby_leader;
+}
+
+/* A switchover that has lost one of its two members is an outage like any other. */
+static bool
+is_switching(const struct picture *p)
+{
+    const struct state *s = &p->core->state;
+    size_t n_here = 0;
+
+    EACH_MEMBER(m, p)
+    {
+        n_here += m->is_fresh && (m->id == s->holder || m->id == s->handover);
+    }
+    return s->handover != 0 && n_here == 2;
+}
+
+void
+find_outage(const struct finder *f)
+{
+    static const char *const LEADS[PROBLEM_COUNT] = {
+        [PROBLEM_NO_MAJORITY] = "No primary, writes wait",
+        [PROBLEM_NO_PRIMARY] = "No primary, writes wait",
+        [PROBLEM_PRIMARY_SICK] = "Writes fail",
+        [PROBLEM_PRIMARY_UNREACHABLE] = "The primary is cut off",
+        [PROBLEM_COMMITS_WAIT] = "Commits wait",
+    };
+    const struct picture *p = f->picture;
+    const enum advice_problem problem = f->advice->problem;
+
+    if (problem != f->kind->problem) {
+        return;
+    }
+    json_t *advice = api_advice_json(p);
+    json_t *finding = finding_add(f, NULL, "%s: %s", LEADS[problem], get_text(advice, "why"));
+
+    finding_advise(finding, get_text(advice, "do"), get_text(advice, "command"));
+    put_bool(finding, "has_advice", true);
+    if (f->advice->risk[0] != 0) {
+        put_text(finding, "risk", f->advice->risk);
+    }
+    if (problem == PROBLEM_NO_PRIMARY && is_switching(p)) {
+        finding_set_planned(finding, SWITCHOVER_S);
+    } else if (problem == PROBLEM_NO_PRIMARY &&
+               (p->core->state.opened_reign == 0 || upgrade_is_live(&p->core->state))) {
+        finding_set_planned(finding, LONG_WORK_S);
+    }
+    json_decref(advice);
+}
+
+void
+find_rejected_clients(const struct finder *f)
+{
+    const struct picture_member *m = f->picture->leader;
+
+    if (m != NULL && m->status.pg.rejects_clients) {
+        finding_advise(finding_add(f, m->address, "%s: the primary rejects all clients", m->name),
+                       rule_to_do(RULE_ACCESS_REFUSED),
+                       NULL);
+    }
+}
+
+static const char *
+name_at(const struct picture *p, const char *address)
+{
+    const struct picture_member *m = picture_member_at(p, address);
+
+    return m != NULL ? m->name : address;
+}
+
+/* The only trace of a failover that went well, once the former primary is back. */
+void
+find_failover(const struct finder *f)
+{
+    const struct picture *p = f->picture;
+    const struct state *s = &p->core->state;
+    const struct reign_row *row = state_reign(s, s->opened_reign);
+    const struct reign_row *before = NULL;
+    char item[24];
+
+    for (const struct reign_row *r = s->history; row != NULL && r < row; r++) {
+        before = r->timeline != 0 ? r : before;
+    }
+    if (before == NULL || reign_cause_of(row) == REIGN_CAUSE_PLANNED ||
+        strcmp(before->holder_address, row->holder_address) == 0 ||
+        p->wall_ms > row->wall_ms + FAILOVER_SHOWN_MS) {
+        return;
+    }
+    json_t *finding =
+        finding_add(f,
+                    row->holder_address,
+                    "Failover: %s took over from %s%s",
+                    name_at(p, row->holder_address),
+                    name_at(p, before->holder_address),
+                    reign_left_bytes(row) > 0 ? ", and some WAL was left behind" : "");
+
+    if (row->consent == CONSENT_NONE && s->sync_count > 0 && reign_left_bytes(row) == 0) {
+        put_text(finding, "risk", "At risk: no commit that waited for a standby");
+    }
+    finding_advise(finding, "Find out why the former primary was lost.", "hactl events");
+    (void)snprintf(item, sizeof item, "%llu", (unsigned long long)row->reign);
+    finding_set_item(finding, item);
+}
+
+void
+find_lost_members(const struct finder *f)
+{
+    EACH_MEMBER(m, f->picture)
+    {
+        if (m->is_fresh || m->is_unwatched || f->picture->core->state.cluster_id == 0) {
+            continue;
+        }
+        json_t *finding = finding_add(f, m->address, "%s does not answer", m->name);
+
+        finding_advise(finding, "Check that machine, its agent and its network.", NULL);
+        if (m->is_known && (m->status.is_stopping || m->status.is_leaving)) {
+            finding_set_planned(finding, REBOOT_S);
+        }
+    }
+}
+
+static bool
+can_ever_fail_over(const struct core *core)
+{
+    return state_count_voters(&core->state) > core_majority(core);
+}
+
+void
+find_not_ready(const struct finder *f)
+{
+    if (head_of(f->picture) != NULL && !f->readiness->is_ready &&
+        can_ever_fail_over(f->picture->core)) {
+        finding_advise(finding_add(f, NULL, "NOT READY for a failover: %s", f->readiness->text),
+                       "Remove what that line names.",
+                       "hactl explain");
+    }
+}
+
+void
+find_too_few_members(const struct finder *f)
+{
+    if (head_of(f->picture) != NULL && !can_ever_fail_over(f->picture->core)) {
+        finding_advise(finding_add(f, NULL, "NOT READY for a failover: %s", f->readiness->text),
+                       "Add members until there are three.",
+                       NULL);
+    }
+}
+
+void
+find_pause(const struct finder *f)
+{
+    if (f->picture->core->state.is_paused) {
+        finding_advise(
+            finding_add(f, NULL, "Paused: no failover or switchover; hactl resume ends it"),
+            NULL,
+            "hactl resume");
+    }
+}
+
+void
+find_no_election(const struct finder *f)
+{
+    if (head_of(f->picture) != NULL && f->picture->core->raft.leader == 0) {
+        finding_advise(finding_add(f, NULL, "No agent can choose another primary now"),
+                       "Start the members that are missing, and check the network between them.",
+                       NULL);
+    }
+}
+
+static bool
+is_live_standby(const struct picture *p, const struct picture_member *m)
+{
+    return head_of(p) != NULL && m != head_of(p) && m->is_fresh && kind_has_database(m->kind);
+}
+
+void
+find_idle_standbys(const struct finder *f)
+{
+    EACH_MEMBER(m, f->picture)
+    {
+        const struct status *st = &m->status;
+
+        if (!is_live_standby(f->picture, m) || (st->pg.run == PG_RUN_UP && st->pg.is_streaming) ||
+            st->rule == RULE_DELAYING || find_has_rule_of(f, m)) {
+            continue;
+        }
+        json_t *finding = finding_add(
+            f, m->address, "%s does not stream: %s (rule %u)", m->name, st->why, st->rule);
+
+        finding_advise(finding, rule_to_do(st->rule), NULL);
+        put_int(finding, "rule", st->rule);
+        if (st->pg.clone_total_bytes != 0) {
+            finding_set_planned(finding, LONG_WORK_S);
+        }
+    }
+}
+
+void
+find_lagging_standbys(const struct finder *f)
+{
+    const uint64_t max_lag = f->picture->core->state.declaration.max_lag;
+
+    EACH_MEMBER(m, f->picture)
+    {
+        if (is_live_standby(f->picture, m) && m->status.pg.is_streaming && m->has_lag &&
+            m->status.delay_ms == 0 && max_lag > 0 && m->replay_lag > max_lag &&
+            !find_has_rule_of(f, m)) {
+            finding_advise(finding_add(f,
+                                       m->address,
+                                       "%s has %llu MB to replay, more than HA_MAX_LAG",
+                                       m->name,
+                                       (unsigned long long)(m->replay_lag >> 20)),
+                           "If this lasts, look at its disk, its load and its network.",
+                           NULL);
+        }
+    }
+}
+
+/* An agent of an earlier release says only how many warnings it has. */
+void
+find_unshared_outlooks(const struct finder *f)
+{
+    const struct api_board *board = f->picture->view->board;
+
+    EACH_MEMBER(m, f->picture)
+    {
+        if (m->is_fresh && !m->is_self && m->status.pg.n_warnings > 0 &&
+            (board == NULL || json_object_get(board->reports, m->address) == NULL)) {
+            finding_advise(
+                finding_add(f, m->address, "%s warns about its disks or its vacuum", m->name),
+                "Its own page has the warning, and so has `hactl status`.",
+                NULL);
+        }
+    }
+}
+
+void
+find_unprotected_commits(const struct finder *f)
+{
+    const struct picture_member *m = f->picture->leader;
+    const uint8_t phase = m == NULL ? SYNC_PHASE_NONE : m->status.sync;
+    const uint16_t rule = phase == SYNC_PHASE_FOREIGN   ? RULE_SYNC_NAMES_CHANGED
+                          : phase == SYNC_PHASE_UNASKED ? RULE_SYNC_COMMIT_OFF
+                          : phase == SYNC_PHASE_ALONE   ? RULE_PRIMARY_ASYNCHRONOUS
+                                                        : RULE_NONE;
+
+    if (rule != RULE_NONE) {
+        finding_advise(
+            finding_add(f, m->address, "%s: %s", m->name, rule_text(rule)), rule_to_do(rule), NULL);
+    } else if (phase == SYNC_PHASE_LESS) {
+        finding_advise(finding_add(f,
+                                   m->address,
+                                   "Commits wait for fewer standbys than HA_SYNC_COUNT asks for"),
+                       "Bring a standby back.",
+                       NULL);
+    }
+}
+
+void
+find_no_backups(const struct finder *f)
+{
+    struct backup_record record;
+
+    backup_record_read(f->picture->view->document, &record);
+    if (record.repository == 0 && f->picture->core->state.cluster_id != 0) {
+        finding_advise(finding_add(f, NULL, "No backups: standbys do not replace them"),
+                       "Set HA_BACKUP, unless another tool makes the backups.",
+                       NULL);
+    }
+}
+
+void
+find_pending_restarts(const struct finder *f)
+{
+    EACH_MEMBER(m, f->picture)
+    {
+        const char *names = m->status.pg.settings.pending;
+
+        if (m->is_fresh && names[0] != 0) {
+            finding_advise(finding_add(f,
+                                       m->address,
+                                       "Pending restart: %s: %s (hactl restart --pending)",
+                                       m->name,
+                                       names),
+                           NULL,
+                           "hactl restart --pending");
+        }
+    }
+}
+
+void
+find_due_switchover(const struct finder *f)
+{
+    const struct picture *p = f->picture;
+    const struct core *core = p->core;
+    const struct state *s = &core->state;
+    const bool is_acted_on =
+        s->declaration.failover == FAILOVER_AUTO && s->generation == s->acted_generation;
+
+    if (p->leader == NULL || s->handover != 0 || is_acted_on ||
+        strcmp(s->declaration.primary, p->leader->address) == 0) {
+        return;
+    }
+    json_t *finding = finding_add(f,
+                                  NULL,
+                                  "The declared primary is %s, and %s serves",
+                                  s->declaration.primary,
+                                  p->leader->address);
+
+    finding_advise(finding, "If this lasts, see what the switchover waits for:", "hactl explain");
+}
+
+void
+find_missed_schedules(const struct finder *f)
+{
+    struct schedule s;
+
+    for (size_t at = 0; schedule_next(f->picture->view->document, &at, &s);) {
+        char text[SCHEDULE_TEXT_MAX];
+        char command[40];
+
+        if (s.phase != SCHEDULE_MISSED) {
+            continue;
+        }
+        schedule_describe(f->picture, &s, text);
+        (void)snprintf(command, sizeof command, "hactl flush %s", schedule_action_name(s.action));
+        json_t *finding = finding_add(
+            f, NULL, "Missed: %s: %s. Schedule it again, or type: %s", text, s.why, command);
+
+        finding_advise(finding, NULL, command);
+        finding_set_item(finding, text);
+    }
+}
+
+void
+find_nobody_told(const struct finder *f)
+{
+    json_t *told = api_receivers_json(f->picture);
+    bool is_anybody_told = false;
+
+    for (size_t i = 0; i < json_array_size(told); i++) {
+        is_anybody_told |= !json_is_true(json_object_get(json_array_get(told, i), "is_heartbeat"));
+    }
+    if (!is_anybody_told && f->picture->core->state.cluster_id != 0) {
+        finding_advise(
+            finding_add(f, NULL, "Nobody is told of findings"),
+            "Set HA_NOTIFY_FILE, or NOTIFY_SECRET on a Swarm, unless Prometheus tells you.",
+            NULL);
+    }
+    json_decref(told);
+}

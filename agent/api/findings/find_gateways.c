@@ -1,0 +1,320 @@
+/*
+ * The findings about the applications' way to the primary. Each gateway probes that way itself
+ * (gateway_roll.h). Raft's leader also asks each Pgpool-II over PCP, which covers gateways of
+ * earlier releases, and those that have never started.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/api/api_json.h"
+#include "agent/api/findings/board.h"
+#include "agent/api/findings/finders.h"
+
+#define CANARY_DOUBT_MS 7000
+#define PCP_PATIENCE_MS 10000 /* after a primary has opened */
+#define WHY_MAX 1200
+
+static const struct gateway_roll *
+roll_of(const struct finder *f)
+{
+    static const struct gateway_roll NONE = {0};
+    const struct api_board *board = f->picture->view->board;
+
+    return board != NULL ? &board->gateways : &NONE;
+}
+
+/* Without a primary no gateway can lead anywhere, so none is judged. 0 = none serves. */
+static struct mono
+serving_since(const struct finder *f)
+{
+    const struct picture *p = f->picture;
+    const bool serves = p->leader != NULL && (f->advice->problem == PROBLEM_NONE ||
+                                              f->advice->problem == PROBLEM_MEMBERS_ABSENT ||
+                                              f->advice->problem == PROBLEM_PRIMARY_UNREACHABLE);
+
+    if (!serves || p->view->board == NULL) {
+        return (struct mono){0};
+    }
+    return p->view->board->serving_since.ms != 0 ? p->view->board->serving_since : p->now;
+}
+
+struct tally {
+    size_t n;
+    size_t of[GATEWAY_WAY_COUNT];
+};
+
+static struct tally
+count_kind(const struct finder *f, enum gateway_kind kind)
+{
+    const struct gateway_roll *roll = roll_of(f);
+    struct tally tally = {0};
+
+    for (size_t i = 0; i < roll->n && serving_since(f).ms != 0; i++) {
+        if (roll->at[i].kind == kind) {
+            tally.n++;
+            tally.of[gateway_roll_way(&roll->at[i], serving_since(f), f->picture->now)]++;
+        }
+    }
+    return tally;
+}
+
+static size_t
+count_serving_by_pcp(const struct core *core)
+{
+    size_t n = 0;
+
+    for (uint32_t i = 0; i < core->gateways.n; i++) {
+        n += gateway_is_serving(&core->gateways, &core->gateways.at[i]);
+    }
+    return n;
+}
+
+/* PGPOOL_HOSTS names gateways, of which none has probed, and none serves. */
+static bool
+is_pcp_alone_and_bad(const struct finder *f)
+{
+    const struct core *core = f->picture->core;
+
+    return core->raft.is_ready && serving_since(f).ms != 0 && core->gateways.n > 0 &&
+           roll_of(f)->n == 0 && count_serving_by_pcp(core) == 0;
+}
+
+static bool
+is_pcp_overdue(const struct finder *f)
+{
+    const struct gateways_view *all = &f->picture->core->gateways;
+    bool is_sure = mono_sub(f->picture->now, serving_since(f)) >= PCP_PATIENCE_MS;
+
+    for (uint32_t i = 0; i < all->n; i++) { /* a wrong password of PCP keeps no client out */
+        is_sure = is_sure && all->at[i].rule != RULE_NONE && all->at[i].rc != HA_EAUTH;
+    }
+    return is_sure;
+}
+
+static void
+advise_on_gateways(json_t *finding, bool has_vanished)
+{
+    if (has_vanished) {
+        finding_advise(finding,
+                       "Start the gateway again. Only if it is gone for good, type:",
+                       "hactl gateway forget");
+    } else {
+        finding_advise(finding, "Remove that cause; the gateway's log has more.", NULL);
+    }
+}
+
+void
+find_no_gateway(const struct finder *f)
+{
+    const struct gateway_roll *roll = roll_of(f);
+
+    for (enum gateway_kind kind = 0; kind < GATEWAY_KIND_COUNT; kind++) {
+        const struct tally tally = count_kind(f, kind);
+        char why[WHY_MAX] = "";
+        bool has_vanished = false;
+
+        if (tally.n == 0 || tally.of[GATEWAY_WAY_FAILS] < tally.n) {
+            continue;
+        }
+        for (const struct gateway_entry *g = roll->at; g < roll->at + roll->n; g++) {
+            const size_t len = strlen(why);
+
+            if (g->kind == kind) {
+                has_vanished |= gateway_roll_has_vanished(g, f->picture->now);
+                (void)snprintf(why + len,
+                               sizeof why - len,
+                               "%s%s: %s",
+                               len == 0 ? "" : "; ",
+                               g->host,
+                               gateway_roll_why(g, f->picture->now));
+            }
+        }
+        json_t *finding = finding_add(f, NULL, "No %s serves: %s", gateway_kind_title(kind), why);
+
+        advise_on_gateways(finding, has_vanished);
+        finding_set_item(finding, gateway_kind_title(kind));
+    }
+    if (is_pcp_alone_and_bad(f) && is_pcp_overdue(f)) {
+        const struct gateway_view *g = &f->picture->core->gateways.at[0];
+        json_t *finding = finding_add(f, NULL, "No Pgpool-II serves: %s: %s", g->address, g->why);
+
+        finding_advise(finding, "Start the gateways, or correct PGPOOL_HOSTS.", "hactl gateway");
+        finding_set_item(finding, gateway_kind_title(GATEWAY_KIND_PGPOOL));
+        finding_set_own(f, finding);
+    }
+}
+
+/* The seconds before a silence counts as a failure must not look well. */
+void
+find_unconfirmed_writes(const struct finder *f)
+{
+    const struct picture *p = f->picture;
+    const struct health *health = &p->core->health;
+
+    for (enum gateway_kind kind = 0; kind < GATEWAY_KIND_COUNT; kind++) {
+        const struct tally tally = count_kind(f, kind);
+
+        if (tally.of[GATEWAY_WAY_WORKS] == 0 && tally.of[GATEWAY_WAY_UNKNOWN] > 0) {
+            (void)finding_add(
+                f, NULL, "No %s has reached the primary lately", gateway_kind_title(kind));
+        }
+    }
+    if (is_pcp_alone_and_bad(f) && !is_pcp_overdue(f)) {
+        json_t *finding = finding_add(f, NULL, "No Pgpool-II is known to serve");
+
+        finding_advise(finding, NULL, "hactl gateway");
+        finding_set_own(f, finding);
+    }
+    if (p->is_leader && serving_since(f).ms != 0 && health->has_committed &&
+        p->core->config.sick_ms != 0 && mono_sub(p->now, health->done_at) >= CANARY_DOUBT_MS) {
+        finding_set_own(f,
+                        finding_add(f,
+                                    p->core->config.address,
+                                    "The test commit of %s takes long",
+                                    p->core->config.name));
+    }
+}
+
+void
+find_lost_gateways(const struct finder *f)
+{
+    const struct gateway_roll *roll = roll_of(f);
+    const struct mono now = f->picture->now;
+
+    for (const struct gateway_entry *g = roll->at; g < roll->at + roll->n; g++) {
+        const struct tally tally = count_kind(f, g->kind);
+
+        if (tally.of[GATEWAY_WAY_FAILS] < tally.n &&
+            gateway_roll_way(g, serving_since(f), now) == GATEWAY_WAY_FAILS) {
+            json_t *finding = finding_add(f,
+                                          NULL,
+                                          "The gateway %s (%s) does not serve: %s",
+                                          g->host,
+                                          gateway_kind_title(g->kind),
+                                          gateway_roll_why(g, now));
+
+            advise_on_gateways(finding, gateway_roll_has_vanished(g, now));
+            put_text(finding, "subject", g->host);
+            finding_set_item(finding, g->name);
+        }
+    }
+}
+
+static json_t *
+add_about(const struct finder *f, const struct gateway_view *g, const char *what)
+{
+    json_t *finding = finding_add(f, NULL, "Pgpool-II %s%s", g->address, what);
+
+    put_text(finding, "subject", g->address);
+    finding_set_item(finding, g->address);
+    return finding;
+}
+
+void
+find_wrong_gateways(const struct finder *f)
+{
+    const struct gateways_view *all = &f->picture->core->gateways;
+
+    for (const struct gateway_view *g = all->at; g < all->at + all->n; g++) {
+        char what[GATEWAY_TEXT_MAX + 2];
+
+        if (g->rule != RULE_NONE && !gateway_is_right(g) && serving_since(f).ms != 0) {
+            (void)snprintf(what, sizeof what, ": %s", g->why);
+            finding_advise(add_about(f, g, what), rule_to_do(g->rule), "hactl gateway");
+        }
+    }
+}
+
+void
+find_silent_gateways(const struct finder *f)
+{
+    const struct hold *hold = &f->picture->core->hold;
+
+    for (uint32_t i = 0; i < hold->n_poolers && f->picture->is_leader; i++) {
+        if (hold->poolers[i].is_silent) {
+            json_t *finding = finding_add(
+                f, NULL, "The gateway %s does not answer the agent", hold->poolers[i].name);
+
+            finding_advise(finding, rule_to_do(RULE_GATEWAY_IS_SILENT), NULL);
+            finding_set_item(finding, hold->poolers[i].name);
+        }
+    }
+}
+
+/* A single machine needs no second gateway. */
+void
+find_one_gateway(const struct finder *f)
+{
+    const struct core *core = f->picture->core;
+
+    if (count_serving_by_pcp(core) == 1 && f->picture->n > 1) {
+        finding_advise(
+            finding_add(f,
+                        NULL,
+                        "Only one Pgpool-II serves, and its clients depend on its node: %s",
+                        core->gateways.n > 1 ? "hactl gateway says why"
+                                             : "start another one, or raise PGPOOL_REPLICAS"),
+            NULL,
+            "hactl gateway");
+    }
+}
+
+/* PCP is asked seldom, so it counts only for gateways that do not probe. */
+void
+find_full_gateways(const struct finder *f)
+{
+    const struct core *core = f->picture->core;
+    const struct gateway_roll *roll = roll_of(f);
+
+    for (const struct gateway_entry *g = roll->at; g < roll->at + roll->n; g++) {
+        if (g->sessions_full != 0 && !gateway_roll_has_vanished(g, f->picture->now)) {
+            json_t *finding = finding_add(f,
+                                          NULL,
+                                          "Pgpool-II %s is full: all %u sessions are in use; see "
+                                          "PGPOOL_NUM_INIT_CHILDREN",
+                                          g->host,
+                                          g->sessions_full);
+
+            put_text(finding, "subject", g->host);
+            finding_set_item(finding, g->name);
+        }
+    }
+    for (uint32_t i = 0; core->raft.is_ready && roll->n == 0 && i < core->gateways.n; i++) {
+        const struct gateway_view *g = &core->gateways.at[i];
+        char what[96];
+
+        if (gateway_is_full(g)) {
+            (void)snprintf(what,
+                           sizeof what,
+                           " is full: all %u sessions are in use; see PGPOOL_NUM_INIT_CHILDREN",
+                           g->view.max_sessions);
+            finding_set_own(f, add_about(f, g, what));
+        }
+    }
+}
+
+void
+find_interpreting_gateways(const struct finder *f)
+{
+    const struct gateways_view *all = &f->picture->core->gateways;
+
+    for (const struct gateway_view *g = all->at; g < all->at + all->n; g++) {
+        if (g->has_view && g->view.is_interpreting) {
+            finding_advise(add_about(f, g, " " GATEWAY_INTERPRETING_WARNING),
+                           "Update the gateway, or remove the setting that its log names.",
+                           NULL);
+        }
+    }
+}
+
+void
+find_balancing_gateways(const struct finder *f)
+{
+    const struct gateways_view *all = &f->picture->core->gateways;
+
+    for (const struct gateway_view *g = all->at; g < all->at + all->n; g++) {
+        if (g->has_view && g->view.is_balancing) {
+            (void)add_about(f, g, ": " GATEWAY_BALANCE_WARNING);
+        }
+    }
+}

@@ -1,0 +1,131 @@
+#include "agent/api/findings/finding.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/api/api_json.h"
+#include "base/text.h"
+
+#define TEXT_MAX 1600
+
+static const char *
+severity_name(enum finding_severity severity)
+{
+    static const char *const NAMES[] = {"note", "warning", "problem", "critical"};
+
+    return NAMES[severity];
+}
+
+const struct finding_kind *
+finding_kind_of_rule(const struct finder *f, uint16_t rule)
+{
+    for (size_t i = 0; i < f->n_kinds && rule != RULE_NONE; i++) {
+        for (size_t k = 0; k < FINDING_RULES_MAX; k++) {
+            if (f->kinds[i].rules[k] == rule) {
+                return &f->kinds[i];
+            }
+        }
+    }
+    return &f->kinds[f->n_kinds - 1];
+}
+
+/* Bytes of a foreign message, or a cut, can leave a text that is not UTF-8. */
+static json_t *
+lenient_string(char *text)
+{
+    json_t *string = json_string(text);
+
+    if (string == NULL) {
+        text_make_printable(text);
+        string = json_string(text);
+    }
+    return string;
+}
+
+json_t *
+finding_add(const struct finder *f, const char *address, const char *fmt, ...)
+{
+    const struct finding_kind *kind = f->kind;
+    const struct picture_member *m =
+        address == NULL ? NULL : picture_member_at(f->picture, address);
+    json_t *o = json_object();
+    char text[TEXT_MAX];
+    va_list args;
+
+    (void)snprintf(text, sizeof text, "%s/%s", kind->code, address == NULL ? "" : address);
+    put_text(o, "id", text);
+    put_text(o, "code", kind->code);
+    put_text(o, "severity", severity_name(kind->severity));
+    put_text_or_null(o, "subject", m != NULL ? m->name : address);
+    put_text_or_null(o, "address", address);
+    va_start(args, fmt);
+    (void)vsnprintf(text, sizeof text, fmt, args);
+    va_end(args);
+    (void)json_object_set_new(o, "text", lenient_string(text));
+    (void)snprintf(text, sizeof text, "At risk: %s", kind->risk);
+    put_text(o, "risk", text);
+    put_text(o, "see", kind->see);
+    put_text(o, "topic", kind->topic);
+    if (kind->tell_after_s != FINDING_NEVER) {
+        put_int(o, "tell_after_s", kind->tell_after_s);
+    }
+    if (kind->is_told_once) {
+        put_bool(o, "is_told_once", true);
+    }
+    if (kind->is_quoting) {
+        put_bool(o, "is_quoting", true);
+    }
+    if (kind->is_unready) {
+        put_bool(o, "is_unready", true);
+    }
+    if (kind->scope != SCOPE_EVERY_AGENT) {
+        finding_set_own(f, o);
+    }
+    REQUIRE(json_array_append_new(f->list, o) == 0, "there is memory");
+    return o;
+}
+
+void
+finding_advise(json_t *finding, const char *to_do, const char *command)
+{
+    if (to_do != NULL && to_do[0] != 0) {
+        put_text(finding, "do", to_do);
+    }
+    if (command != NULL && command[0] != 0) {
+        put_text(finding, "command", command);
+    }
+}
+
+void
+finding_set_item(json_t *finding, const char *item)
+{
+    char id[TEXT_MAX];
+
+    (void)snprintf(id, sizeof id, "%s/%s", get_text(finding, "id"), item);
+    (void)json_object_set_new(finding, "id", lenient_string(id));
+}
+
+void
+finding_set_planned(json_t *finding, int tell_after_s)
+{
+    put_bool(finding, "is_planned", true);
+    put_int(finding, "tell_after_s", tell_after_s);
+}
+
+void
+finding_set_own(const struct finder *f, json_t *finding)
+{
+    put_text(finding, "reporter", f->picture->core->config.address);
+}
+
+json_t *
+finding_with_id(const json_t *list, const char *id)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        if (strcmp(get_text(json_array_get(list, i), "id"), id) == 0) {
+            return json_array_get(list, i);
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,285 @@
+#include "agent/api/findings/findings.h"
+
+#include <string.h>
+
+#include "agent/api/api_json.h"
+#include "agent/api/backup/backup_pages.h"
+#include "agent/api/findings/board.h"
+#include "agent/api/findings/finders.h"
+#include "base/manual.h"
+#include "base/text.h"
+
+#define NEVER FINDING_NEVER
+#define RULES(...) .rules = {__VA_ARGS__}
+#define FINDING(code_, severity_, after_, topic_, entry_, ...)                                     \
+    {.code = (code_),                                                                              \
+     .severity = SEVERITY_##severity_,                                                             \
+     .tell_after_s = (after_),                                                                     \
+     .topic = (topic_),                                                                            \
+     .see = MANUAL_LINK(entry_),                                                                   \
+     .risk = __VA_ARGS__},
+
+static const struct finding_kind KINDS[] = {
+#include "agent/api/findings/kinds.def"
+};
+
+const struct finding_kind *
+findings_kind(const char *code)
+{
+    for (size_t i = 0; i < HA_COUNT_OF(KINDS); i++) {
+        if (strcmp(KINDS[i].code, code) == 0) {
+            return &KINDS[i];
+        }
+    }
+    return NULL;
+}
+
+static int64_t
+get_int(const json_t *object, const char *key)
+{
+    return json_integer_value(json_object_get(object, key));
+}
+
+static json_t *
+find_all(const struct picture *p)
+{
+    struct advice advice;
+    struct readiness readiness;
+    struct finder f = {.picture = p,
+                       .advice = &advice,
+                       .readiness = &readiness,
+                       .kinds = KINDS,
+                       .n_kinds = HA_COUNT_OF(KINDS),
+                       .list = json_array()};
+
+    core_advise(p, backup_is_restoring(p), &advice);
+    core_readiness(p->core, &readiness);
+    find_warnings(&f);
+    for (f.kind = KINDS; f.kind < KINDS + HA_COUNT_OF(KINDS); f.kind++) {
+        if (f.kind->find != NULL &&
+            (f.kind->scope != SCOPE_RAFT_LEADER || p->core->raft.is_ready)) {
+            f.kind->find(&f);
+        }
+    }
+    return f.list;
+}
+
+/* ---- the reports of the others ---- */
+
+static bool
+is_about_unwatched(const struct picture *p, const json_t *finding)
+{
+    const struct picture_member *m = picture_member_at(p, get_text(finding, "address"));
+
+    return m != NULL && m->is_unwatched;
+}
+
+static bool
+is_leaders_alone(const json_t *finding)
+{
+    const struct finding_kind *kind = findings_kind(get_text(finding, "code"));
+
+    return kind != NULL && kind->scope == SCOPE_RAFT_LEADER;
+}
+
+static void
+take_from_live(const struct picture *p, const struct picture_member *m, json_t *said, json_t *list)
+{
+    const bool is_raft_leader = m->id == p->core->raft.leader;
+    const struct finding_kind *kind = findings_kind(get_text(said, "code"));
+    json_t *known = finding_with_id(list, get_text(said, "id"));
+    const bool is_its_own = strcmp(get_text(said, "reporter"), m->address) == 0;
+
+    if (known == NULL) {
+        if (is_raft_leader ? is_its_own || is_about_unwatched(p, said)
+                           : is_its_own && !is_leaders_alone(said)) {
+            (void)json_array_append_new(list, json_copy(said));
+        }
+        return;
+    }
+    if (get_int(known, "since_ms") == 0 || get_int(said, "since_ms") < get_int(known, "since_ms")) {
+        put_int(known, "since_ms", get_int(said, "since_ms"));
+    }
+    /* Only Raft's leader knows every reason why nobody is appointed. */
+    if (is_raft_leader && kind != NULL && kind->problem == PROBLEM_NO_PRIMARY) {
+        (void)json_object_del(known, "command");
+        (void)json_object_update(known, said);
+    }
+}
+
+/* A silent member's disk is no emptier for its silence. What had not lasted yet may have been a
+ * part of its stop. */
+static void
+take_from_silent(const struct picture_member *m, const json_t *report, json_t *said, json_t *list)
+{
+    const int64_t heard_ms = get_int(report, "heard_ms");
+    const struct finding_kind *kind = findings_kind(get_text(said, "code"));
+    const bool has_lasted =
+        json_object_get(said, "tell_after_s") != NULL &&
+        heard_ms - get_int(said, "since_ms") >= get_int(said, "tell_after_s") * 1000;
+
+    if (kind != NULL && kind->stops_writes == NULL && !kind->doubts_writes && has_lasted &&
+        strcmp(get_text(said, "address"), m->address) == 0 &&
+        finding_with_id(list, get_text(said, "id")) == NULL) {
+        json_t *kept = json_copy(said);
+        char when[PICTURE_TIME_MAX];
+
+        picture_time((uint64_t)heard_ms, when);
+        put_text(kept, "last_known", when);
+        (void)json_array_append_new(list, kept);
+    }
+}
+
+static void
+take_reports(const struct picture *p, const struct api_board *board, json_t *list)
+{
+    for (const struct picture_member *m = p->members; m < p->members + p->n; m++) {
+        const json_t *report = m->is_self ? NULL : json_object_get(board->reports, m->address);
+        const json_t *all = json_object_get(report, "findings");
+
+        for (size_t i = 0; i < json_array_size(all); i++) {
+            if (m->is_fresh) {
+                take_from_live(p, m, json_array_get(all, i), list);
+            } else if (!m->is_unwatched) {
+                take_from_silent(m, report, json_array_get(all, i), list);
+            }
+        }
+    }
+}
+
+/* ---- the whole list ---- */
+
+static void
+complete(const struct picture *p, const struct api_board *board, json_t *finding)
+{
+    const int64_t now_ms = (int64_t)p->wall_ms;
+    const int64_t times_ms[] = {get_int(finding, "since_ms"),
+                                get_int(board->since, get_text(finding, "id"))};
+    const int64_t until_ms =
+        get_int(json_object_get(board->mutes, get_text(finding, "code")), "until_ms");
+    int64_t since_ms = now_ms;
+    char when[PICTURE_TIME_MAX];
+
+    for (size_t i = 0; i < HA_COUNT_OF(times_ms); i++) {
+        since_ms = times_ms[i] > 0 && times_ms[i] < since_ms ? times_ms[i] : since_ms;
+    }
+    picture_time((uint64_t)since_ms, when);
+    put_text(finding, "since", when);
+    put_int(finding, "since_ms", since_ms);
+    (void)json_object_del(finding, "muted_until");
+    if (until_ms > now_ms) {
+        picture_time((uint64_t)until_ms, when);
+        put_text(finding, "muted_until", when);
+    }
+}
+
+/* What stops writes, then by severity; else in the order of the table. A code of a later version
+ * ranks as a warning. */
+static size_t
+rank_of(const json_t *finding)
+{
+    const struct finding_kind *kind = findings_kind(get_text(finding, "code"));
+    const size_t group = kind == NULL                 ? 1 + SEVERITY_CRITICAL - SEVERITY_WARNING
+                         : kind->stops_writes != NULL ? 0
+                                                      : 1 + SEVERITY_CRITICAL - kind->severity;
+
+    return group * (HA_COUNT_OF(KINDS) + 1) +
+           (kind == NULL ? HA_COUNT_OF(KINDS) : (size_t)(kind - KINDS));
+}
+
+static void
+insert_in_order(json_t *sorted, json_t *finding)
+{
+    const size_t rank = rank_of(finding);
+    size_t at = json_array_size(sorted);
+
+    for (; at > 0; at--) {
+        const json_t *before = json_array_get(sorted, at - 1);
+
+        if (rank_of(before) < rank ||
+            (rank_of(before) == rank &&
+             strcmp(get_text(before, "id"), get_text(finding, "id")) <= 0)) {
+            break;
+        }
+    }
+    (void)json_array_insert(sorted, at, finding);
+}
+
+json_t *
+findings_json(const struct picture *p)
+{
+    static const struct api_board NONE = {0};
+    const struct api_board *board = p->view->board != NULL ? p->view->board : &NONE;
+    json_t *list = find_all(p);
+    json_t *sorted = json_array();
+
+    take_reports(p, board, list);
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        complete(p, board, json_array_get(list, i));
+        insert_in_order(sorted, json_array_get(list, i));
+    }
+    json_decref(list);
+    return sorted;
+}
+
+/* Raft's leader passes on what readers report, because the other members do not hear readers. */
+json_t *
+findings_to_report(const struct picture *p, const json_t *findings)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        json_t *finding = json_array_get(findings, i);
+        const char *reporter = get_text(finding, "reporter");
+        const struct picture_member *m = picture_member_at(p, get_text(finding, "address"));
+        const bool is_hearsay =
+            json_object_get(finding, "last_known") != NULL ||
+            (reporter[0] != 0 && strcmp(reporter, p->core->config.address) != 0);
+
+        if (!is_hearsay || (p->core->raft.is_ready && m != NULL && m->kind == MEMBER_READER)) {
+            (void)json_array_append(list, finding);
+        }
+    }
+    return list;
+}
+
+/* ---- the metric ---- */
+
+static void
+put_label(char *labels, size_t size, const char *name, const char *value)
+{
+    const size_t len = strlen(labels);
+    char plain[HA_NAME_MAX];
+
+    (void)snprintf(plain, sizeof plain, "%s", value);
+    text_make_printable(plain);
+    for (char *at = plain; (at = strpbrk(at, "\"\\")) != NULL;) {
+        *at = '?';
+    }
+    (void)snprintf(labels + len, size - len, ",%s=\"%s\"", name, plain);
+}
+
+void
+findings_put_metrics(struct metrics_page *page, const json_t *findings)
+{
+    json_t *counts = json_object();
+    const char *key;
+    json_t *count;
+
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        const json_t *finding = json_array_get(findings, i);
+        char labels[5 * (HA_NAME_MAX + 16)] = "";
+
+        put_label(labels, sizeof labels, "code", get_text(finding, "code"));
+        put_label(labels, sizeof labels, "severity", get_text(finding, "severity"));
+        put_label(labels, sizeof labels, "subject", get_text(finding, "subject"));
+        put_label(labels, sizeof labels, "muted", get_text(finding, "muted_until")[0] ? "1" : "0");
+        put_int(counts, labels, get_int(counts, labels) + 1);
+    }
+    metrics_head(page, "hawser_finding", "gauge", "Findings that hold, by code and member.");
+    json_object_foreach(counts, key, count)
+    {
+        metrics_sample(page, "hawser_finding", key, (uint64_t)json_integer_value(count));
+    }
+    json_decref(counts);
+}

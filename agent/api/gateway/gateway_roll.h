@@ -1,0 +1,73 @@
+/*
+ * gateway_roll.h - the gateways that are expected, and what their probes have found.
+ *
+ * Each gateway logs in through its own pooler every few seconds, and tells one agent. That agent
+ * changes the roll and passes it on; the roll with the highest version counts. A gateway is
+ * expected from its first word until it says that it stops, or until a new one takes its place. The
+ * last one stays expected, because applications do not learn of its end.
+ *
+ * Clock:  passed in.
+ * Memory: plain data.
+ */
+#ifndef HA_API_GATEWAY_ROLL_H
+#define HA_API_GATEWAY_ROLL_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/mono.h"
+
+#define GATEWAY_ROLL_MAX 32
+#define GATEWAY_DOUBT_MS 8000
+#define GATEWAY_FAILS_MS 15000
+
+enum gateway_kind { GATEWAY_KIND_PGPOOL, GATEWAY_KIND_PGBOUNCER, GATEWAY_KIND_COUNT };
+
+enum gateway_way { GATEWAY_WAY_WORKS, GATEWAY_WAY_UNKNOWN, GATEWAY_WAY_FAILS, GATEWAY_WAY_COUNT };
+
+struct gateway_entry {
+    char name[64]; /* of one run of hapool */
+    char host[64];
+    enum gateway_kind kind;
+    struct mono first_at;
+    struct mono heard_at;
+    struct mono good_at;    /* its last probe that reached the primary */
+    unsigned sessions_full; /* their number, while all are in use; else 0 */
+    bool has_left;
+    bool has_replaced; /* another one */
+    char why[240];     /* its last probe has failed; "" = it has not */
+};
+
+struct gateway_roll {
+    int64_t version;
+    size_t n;
+    struct gateway_entry at[GATEWAY_ROLL_MAX];
+};
+
+const char *gateway_kind_title(enum gateway_kind kind);
+
+/* Takes the body of POST /hawser/probe. False if it is none. */
+bool gateway_roll_hear(struct gateway_roll *roll, const json_t *word, struct mono now);
+
+/* Takes out those that have vanished, and returns how many. */
+size_t gateway_roll_forget(struct gateway_roll *roll, struct mono now);
+
+/* It has stopped, or says nothing any more. */
+bool gateway_roll_has_vanished(const struct gateway_entry *g, struct mono now);
+
+/* The time without a primary, before `serving_since`, is not the gateway's fault. */
+enum gateway_way
+gateway_roll_way(const struct gateway_entry *g, struct mono serving_since, struct mono now);
+
+const char *gateway_roll_why(const struct gateway_entry *g, struct mono now);
+
+/* For another agent, or for the disk. Times are ages, so the clocks need not agree. */
+json_t *gateway_roll_json(const struct gateway_roll *roll, struct mono now);
+
+/* Replaces the roll if `said` has a higher version. */
+void gateway_roll_take(struct gateway_roll *roll, const json_t *said, struct mono now);
+
+json_t *gateway_roll_status_json(const struct gateway_roll *roll, struct mono now);
+
+#endif

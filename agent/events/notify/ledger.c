@@ -1,0 +1,173 @@
+#include "agent/events/notify/ledger.h"
+
+#include <string.h>
+
+#define JOIN_MS 5000 /* a finding of this age goes along with one that is due */
+#define DAY_MS 86400000
+/* Ends come one after another, and a finding may return. So ends wait for a calm. */
+#define CALM_MS 15000
+#define END_LATEST_MS 120000
+
+static const char *
+text_of(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+
+    return text != NULL ? text : "";
+}
+
+static int64_t
+int_of(const json_t *object, const char *key)
+{
+    return json_integer_value(json_object_get(object, key));
+}
+
+static bool
+has(const json_t *object, const char *key)
+{
+    return json_object_get(object, key) != NULL;
+}
+
+static bool
+is_among(const json_t *findings, const char *id)
+{
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        if (strcmp(text_of(json_array_get(findings, i), "id"), id) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* True if one of the findings is due. Otherwise those that would only go along are left out. */
+static bool
+gather_alarms(const struct ledger *ledger, const struct ledger_look *look, json_t *news)
+{
+    bool is_due = false;
+
+    for (size_t i = 0; i < json_array_size(look->findings); i++) {
+        json_t *f = json_array_get(look->findings, i);
+        const json_t *told = json_object_get(ledger->told, text_of(f, "id"));
+        const int64_t age_ms = look->now_ms - int_of(f, "since_ms");
+        const bool is_ripe = age_ms / 1000 >= int_of(f, "tell_after_s");
+
+        if (!has(f, "tell_after_s") || has(f, "muted_until")) {
+            continue;
+        }
+        if (told == NULL && (is_ripe || (age_ms >= JOIN_MS && !has(f, "is_planned")))) {
+            (void)json_array_append(json_object_get(news, "began"), f);
+            is_due |= is_ripe;
+        } else if (told != NULL && strcmp(text_of(f, "severity"), "critical") == 0 &&
+                   look->now_ms - int_of(told, "told_ms") >= DAY_MS) {
+            (void)json_array_append(json_object_get(news, "lasting"), f);
+            is_due = true;
+        }
+    }
+    if (!is_due) {
+        (void)json_array_clear(json_object_get(news, "began"));
+    }
+    return is_due;
+}
+
+static bool
+gather_ends(struct ledger *ledger, const struct ledger_look *look, json_t *news)
+{
+    json_t *gone = json_object();
+    int64_t shortest_ms = INT64_MAX;
+    int64_t longest_ms = 0;
+    const char *id;
+    json_t *told;
+
+    json_object_foreach(ledger->told, id, told)
+    {
+        if (has(told, "is_told_once") || is_among(look->findings, id) ||
+            !look->could_see(look->data, told)) {
+            continue;
+        }
+        const int64_t since_ms = has(ledger->gone, id) ? int_of(ledger->gone, id) : look->now_ms;
+        const int64_t for_ms = look->now_ms - since_ms;
+
+        (void)json_object_set_new(gone, id, json_integer(since_ms));
+        shortest_ms = for_ms < shortest_ms ? for_ms : shortest_ms;
+        longest_ms = for_ms > longest_ms ? for_ms : longest_ms;
+        if (for_ms >= CALM_MS) {
+            (void)json_array_append(json_object_get(news, "ended"), told);
+        }
+    }
+    json_decref(ledger->gone);
+    ledger->gone = gone;
+    return json_object_size(gone) > 0 && (shortest_ms >= CALM_MS || longest_ms >= END_LATEST_MS);
+}
+
+json_t *
+ledger_news(struct ledger *ledger, const struct ledger_look *look)
+{
+    json_t *news = json_pack("{s:[],s:[],s:[]}", "began", "lasting", "ended");
+    const bool has_alarms = gather_alarms(ledger, look, news);
+
+    if (gather_ends(ledger, look, news) || has_alarms) {
+        return news;
+    }
+    json_decref(news);
+    return NULL;
+}
+
+void
+ledger_enter(struct ledger *ledger, const json_t *news, int64_t now_ms)
+{
+    static const char *const ALARMS[] = {"began", "lasting"};
+    const json_t *ended = json_object_get(news, "ended");
+    json_t *kept = json_object();
+    const char *id;
+    json_t *told;
+
+    json_object_foreach(ledger->told, id, told)
+    {
+        if (!is_among(ended, id) &&
+            !(has(told, "is_told_once") && now_ms - int_of(told, "told_ms") >= DAY_MS)) {
+            (void)json_object_set(kept, id, told);
+        }
+    }
+    for (size_t i = 0; i < sizeof ALARMS / sizeof ALARMS[0]; i++) {
+        const json_t *list = json_object_get(news, ALARMS[i]);
+
+        for (size_t k = 0; k < json_array_size(list); k++) {
+            told = json_copy(json_array_get(list, k));
+            (void)json_object_set_new(told, "told_ms", json_integer(now_ms));
+            (void)json_object_set_new(kept, text_of(json_array_get(list, k), "id"), told);
+        }
+    }
+    json_decref(ledger->told);
+    ledger->told = kept;
+    /* After a partition, the side that has told last wins. */
+    ledger->version = now_ms > ledger->version ? now_ms : ledger->version + 1;
+}
+
+json_t *
+ledger_json(const struct ledger *ledger)
+{
+    return json_pack("{s:I,s:O*}", "version", (json_int_t)ledger->version, "told", ledger->told);
+}
+
+bool
+ledger_take(struct ledger *ledger, const json_t *said)
+{
+    const int64_t version = int_of(said, "version");
+    json_t *told = json_object_get(said, "told");
+
+    if (version <= ledger->version || version > INT64_MAX / 2 || !json_is_object(told)) {
+        return false;
+    }
+    json_decref(ledger->told);
+    ledger->told = json_incref(told);
+    ledger->version = version;
+    return true;
+}
+
+void
+ledger_free(struct ledger *ledger)
+{
+    json_decref(ledger->told);
+    json_decref(ledger->gone);
+    *ledger = (struct ledger){0};
+}

@@ -1,0 +1,268 @@
+#include "agent/events/notify/receiver.h"
+
+#include <ctype.h>
+#include <openssl/sha.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/require.h"
+#include "base/text.h"
+
+#define MAIL_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._+-=@"
+#define HOST_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-[]:"
+
+static const struct {
+    const char *prefix; /* stands before "+https://" */
+    const char *title;
+    const char *domains[4]; /* of the hosted service, whose URLs need no prefix */
+} FORMATS[FORMAT_COUNT] = {
+    [FORMAT_JSON] = {"json", "JSON", {NULL}},
+    [FORMAT_SLACK] = {"slack", "Slack", {"hooks.slack.com"}},
+    [FORMAT_DISCORD] = {"discord", "Discord", {"discord.com", "discordapp.com"}},
+    [FORMAT_TEAMS] = {"teams",
+                      "Teams",
+                      {"logic.azure.com", "api.powerplatform.com", "webhook.office.com"}},
+    [FORMAT_TELEGRAM] = {"telegram", "Telegram", {"api.telegram.org"}},
+    [FORMAT_NTFY] = {"ntfy", "ntfy", {"ntfy.sh"}},
+    [FORMAT_MAIL] = {NULL, "mail", {NULL}},
+    [FORMAT_HEARTBEAT] = {"heartbeat", "heartbeat", {"hc-ping.com"}},
+};
+
+/* The host of a URL, without a login and a port. False if there is none. */
+static bool
+read_host(const char *url, char out[RECEIVER_FIELD_MAX])
+{
+    const char *at = strstr(url, "://") + 3;
+    const char *end = at + strcspn(at, "/?#");
+    const char *login = memrchr(at, '@', (size_t)(end - at));
+
+    at = login != NULL ? login + 1 : at;
+    (void)snprintf(out, RECEIVER_FIELD_MAX, "%.*s", (int)(end - at), at);
+    char *port = strchr(out[0] == '[' ? out + strcspn(out, "]") : out, ':');
+
+    if (out[strspn(out, HOST_BYTES)] != 0 ||
+        (port != NULL && port[1 + strspn(port + 1, "0123456789")] != 0)) {
+        return false;
+    }
+    if (port != NULL) {
+        *port = 0;
+    }
+    return out[0] != 0;
+}
+
+static enum receiver_format
+format_of_host(const char *host)
+{
+    const size_t len = strlen(host);
+
+    for (enum receiver_format i = 0; i < FORMAT_COUNT; i++) {
+        for (const char *const *domain = FORMATS[i].domains; *domain != NULL; domain++) {
+            const size_t n = strlen(*domain);
+
+            if (len >= n && strcasecmp(host + len - n, *domain) == 0 &&
+                (len == n || host[len - n - 1] == '.')) {
+                return i;
+            }
+        }
+    }
+    return FORMAT_JSON;
+}
+
+/* The value of a query's parameter, with its percent signs decoded; "" if there is none. */
+static void
+read_parameter(const char *url, const char *name, char out[RECEIVER_FIELD_MAX])
+{
+    const size_t len = strlen(name);
+    const char *at = strchr(url, '?');
+    size_t n = 0;
+
+    while (at != NULL && !(strncmp(at + 1, name, len) == 0 && at[1 + len] == '=')) {
+        at = strchr(at + 1, '&');
+    }
+    for (at = at == NULL ? "" : at + len + 2; *at != 0 && *at != '&'; at++) {
+        unsigned byte = (unsigned char)*at;
+
+        if (*at == '%' && isxdigit((unsigned char)at[1]) && isxdigit((unsigned char)at[2]) &&
+            sscanf(at + 1, "%2x", &byte) == 1) {
+            at += 2;
+        }
+        if (n + 1 == RECEIVER_FIELD_MAX) { /* a part of an address would be another one */
+            n = 0;
+            break;
+        }
+        out[n++] = (char)(byte == 0 ? '?' : byte);
+    }
+    out[n] = 0;
+}
+
+static bool
+are_mail_addresses(const char *list)
+{
+    do {
+        const size_t len = strspn(list, MAIL_BYTES);
+        const char *sign = memchr(list, '@', len);
+
+        if (sign == NULL || sign == list || sign == list + len - 1 ||
+            (list[len] != 0 && list[len] != ',')) {
+            return false;
+        }
+        list += len;
+    } while (*list++ == ',');
+    return true;
+}
+
+/* curl wants an @ in a user's name encoded, and most users' names are mail addresses. */
+static const char *
+read_mail(const char *line, struct receiver *r)
+{
+    const char *at = strstr(line, "://") + 3;
+    const char *end = at + strcspn(at, "/?#");
+    const char *login = memrchr(at, '@', (size_t)(end - at));
+    size_t len = 0;
+
+    r->format = FORMAT_MAIL;
+    read_parameter(line, "to", r->to);
+    read_parameter(line, "from", r->from);
+    if (!are_mail_addresses(r->to) || !are_mail_addresses(r->from) || strchr(r->from, ',')) {
+        return "mail needs ?from=ADDRESS&to=ADDRESS, with commas between several receivers";
+    }
+    for (const char *c = line; c < end; c++) {
+        if (len + 4 > sizeof r->url) {
+            return "it is too long";
+        }
+        len += (size_t)(*c == '@' && c < login ? snprintf(r->url + len, 4, "%%40")
+                                               : snprintf(r->url + len, 2, "%c", *c));
+    }
+    return NULL;
+}
+
+static const char *
+read_web(const char *line, const char *host, struct receiver *r)
+{
+    const char *plus = memchr(line, '+', strcspn(line, ":"));
+    const char *url = plus == NULL ? line : plus + 1;
+
+    r->format = plus == NULL ? format_of_host(host) : FORMAT_COUNT;
+    for (enum receiver_format i = 0; plus != NULL && i < FORMAT_COUNT; i++) {
+        const char *prefix = FORMATS[i].prefix;
+
+        if (prefix != NULL && text_begins(line, prefix) && line + strlen(prefix) == plus) {
+            r->format = i;
+        }
+    }
+    if (r->format == FORMAT_COUNT ||
+        !(text_begins(url, "https://") || text_begins(url, "http://"))) {
+        return "allowed: https://, smtp:// or smtps://, and before https:// one of slack+, "
+               "discord+, teams+, telegram+, ntfy+, json+, heartbeat+";
+    }
+    (void)text_copy(r->url, sizeof r->url, url);
+    const char *path = strstr(url, "://") + 3;
+
+    path += strcspn(path, "/?#");
+    if (r->format == FORMAT_NTFY && (path[0] != '/' || strcspn(path + 1, "?#") == 0)) {
+        return "ntfy needs a topic: https://HOST/TOPIC";
+    }
+    if (r->format != FORMAT_TELEGRAM) {
+        return NULL;
+    }
+    read_parameter(url, "chat_id", r->to);
+    return r->to[0] == 0 || text_has_control(r->to) || strstr(path, "/sendMessage?") == NULL
+               ? "Telegram needs https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT"
+               : NULL;
+}
+
+/* NULL, or what is wrong with the line. */
+static const char *
+read_line(const char *line, struct receiver *r)
+{
+    char host[RECEIVER_FIELD_MAX];
+
+    for (const char *at = line; *at != 0; at++) {
+        if (*at <= ' ' || *at > '~') {
+            return "a URL is in ASCII and has no spaces; give each one a line of its own";
+        }
+    }
+    if (strstr(line, "://") == NULL || !read_host(line, host)) {
+        return "it is not a URL with a host; in a password, write / ? # as %2F %3F %23";
+    }
+    return text_begins(line, "smtp://") || text_begins(line, "smtps://") ? read_mail(line, r)
+                                                                         : read_web(line, host, r);
+}
+
+/* False for a URL that is there already. */
+static bool
+name_it(const struct receivers *all, const char *line, struct receiver *r)
+{
+    unsigned char digest[SHA256_DIGEST_LENGTH];
+    unsigned number = 1;
+
+    (void)SHA256((const unsigned char *)line, strlen(line), digest);
+    for (size_t i = 0; i < sizeof r->id / 2; i++) {
+        (void)snprintf(r->id + 2 * i, 3, "%02x", digest[i]);
+    }
+    for (size_t i = 0; i < all->n; i++) {
+        if (strcmp(all->at[i].id, r->id) == 0) {
+            return false;
+        }
+        number += all->at[i].format == r->format;
+    }
+    (void)snprintf(r->name, sizeof r->name, "%s %u", FORMATS[r->format].title, number);
+    if (number == 1) {
+        r->name[strlen(FORMATS[r->format].title)] = 0;
+    }
+    return true;
+}
+
+static const char *
+take_line(const char *text, size_t len, struct receivers *out)
+{
+    struct receiver r = {0};
+    char line[RECEIVER_URL_MAX];
+
+    if (len >= 2 && (text[0] == '"' || text[0] == '\'') && text[len - 1] == text[0]) {
+        text++;
+        len -= 2;
+    }
+    if (len >= sizeof line) {
+        return "it is too long; allowed: less than 1024 characters";
+    }
+    (void)snprintf(line, sizeof line, "%.*s", (int)len, text);
+    const char *fault = read_line(line, &r);
+
+    if (fault == NULL && name_it(out, line, &r)) {
+        if (out->n < RECEIVERS_MAX) {
+            out->at[out->n++] = r;
+        } else {
+            fault = "too many URLs; allowed: 8";
+        }
+    }
+    explicit_bzero(line, sizeof line);
+    explicit_bzero(&r, sizeof r);
+    return fault;
+}
+
+int
+receivers_parse(const char *text, struct receivers *out, struct err *err)
+{
+    int rc = HA_OK;
+
+    out->n = 0;
+    for (unsigned number = 1; *text != 0; number++) {
+        const char *end = text + strcspn(text, "\n");
+        const char *next = end + (*end == '\n');
+
+        text += strspn(text, " \t");
+        while (end > text && isspace((unsigned char)end[-1])) {
+            end--;
+        }
+        const char *fault =
+            end > text && *text != '#' ? take_line(text, (size_t)(end - text), out) : NULL;
+
+        if (fault != NULL && rc == HA_OK) {
+            rc = err_set(err, HA_EINVAL, "line %u: %s", number, fault);
+        }
+        text = next;
+    }
+    return rc;
+}

@@ -1,0 +1,107 @@
+// The agent's verdict and findings in the page's words. A level is "good", "busy", "warn", "bad"
+// or "unknown"; a notice is {level, text, advice, command, see}.
+
+import { clock, listOf, pageOf, prose, sentence } from "./dom.js";
+
+const STATES_AT_REST = ["running", "streaming", "delayed", "voting"];
+
+export function memberAt(status, address) {
+    return status.members.find((m) => m.address === address);
+}
+
+export function nameAt(status, address) {
+    return memberAt(status, address)?.name ?? address;
+}
+
+// One of the agent's sentences, with the members' names in the place of their addresses.
+export function withNames(status, text) {
+    return status.members
+        .reduce((rest, m) => rest.replaceAll(`${m.address} (${m.name})`, m.address), text)
+        .replace(/[0-9a-f:.]*[0-9a-f]/g, (address) => nameAt(status, address));
+}
+
+// `hactl explain` has the numbers.
+export function withoutRules(text) {
+    return text.replace(/ \(rule \d+\)/g, "");
+}
+
+export function isSick(member) {
+    return ![undefined, "well", "unknown"].includes(member.health);
+}
+
+// A reader sends its status to the primary and to Raft's leader only.
+export function isUnwatched(member) {
+    return member.is_watched === false;
+}
+
+export function levelOf(member) {
+    if (isUnwatched(member)) {
+        return "unknown";
+    }
+    if (!member.is_fresh || isSick(member) || ["crashed", "damaged"].includes(member.state)) {
+        return "bad";
+    }
+    return STATES_AT_REST.includes(member.state) ? "good" : "warn";
+}
+
+function hasMajority(status) {
+    return status.advice?.code !== "no_majority";
+}
+
+// Other agents may know more than this one: those that it cannot reach, or Raft's leader.
+function secondOpinion(status) {
+    const { absent } = status.advice;
+    const governor = !status.governor.is_here && memberAt(status, status.raft.leader);
+    if (!hasMajority(status)) {
+        return ["It may be cut off while the others go on: look at ",
+            listOf(absent.map((address) => pageOf(status, memberAt(status, address))), "and"),
+            prose(", or type `hactl status`. ")];
+    }
+    return !status.leader && governor &&
+        ["For details, open the page of ", pageOf(status, governor), ". "];
+}
+
+// The command gets a line of its own.
+function noticeOf(status, finding) {
+    const { command, do: toDo = "", risk } = finding;
+    const named = (text) => finding.is_quoting ? text : withNames(status, text);
+    const lead = command ? toDo.replace(`\`${command}\``, "").replace(command, "") : toDo;
+    return {
+        level: finding.muted_until ? "unknown" : finding.severity === "warning" ? "warn" : "bad",
+        text: withoutRules(named(finding.text)),
+        advice: [finding.has_advice && [secondOpinion(status), `${named(risk)}. `],
+            lead && [prose(lead), " "], `(${finding.code}, since ${clock(finding.since_ms)}`,
+            finding.last_known && `; as of ${clock(Date.parse(finding.last_known))}`,
+            finding.muted_until && `; muted until ${finding.muted_until.slice(0, 16)}Z`, ")"],
+        command,
+        see: finding.see,
+    };
+}
+
+// Notes and the readiness for a failover are among the promises.
+export function notices(status) {
+    const isShown = (f) => f.severity !== "note" && !f.is_unready &&
+        !(status.verdict.level === "busy" && f.is_planned);
+    return status.findings.filter(isShown).map((finding) => noticeOf(status, finding));
+}
+
+// What the verdict leaves open: [question, level, short answer, the agent's sentence].
+export function promises(status) {
+    const { readiness, sync, verdict } = status;
+    const noteOf = (asked, code, yes, no, text) => status.findings.some((f) => f.code === code)
+        ? [asked, "unknown", no, sentence(text)] : [asked, "good", yes, sentence(text)];
+    const isHeld = sync.count > 0 && !sync.is_overridden;
+    const isChosen = sync.mode === "off" && !sync.is_overridden;
+    const failover = !readiness.is_ready ? ["warn", "Not ready"]
+        : readiness.needs_operator ? ["unknown", "It waits for you"] : ["good", "Ready"];
+    return [
+        (status.leader || status.verdict.level === "busy") &&
+        ["If the primary failed now", ...failover, sentence(withoutRules(readiness.text))],
+        hasMajority(status) && // a forced recovery is outside the guarantee
+        ["Acknowledged writes", isHeld ? "good" : isChosen ? "unknown" : "warn",
+            isHeld ? "Guaranteed" : "Not guaranteed", sentence(withNames(status, sync.guarantee))],
+        hasMajority(status) && noteOf("Proven backup", "no_backups", "Set up", "None",
+            verdict.backup),
+        hasMajority(status) && noteOf("Notifications", "nobody_is_told", "On", "Off", verdict.told),
+    ].filter(Boolean);
+}

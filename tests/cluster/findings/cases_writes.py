@@ -1,0 +1,99 @@
+"""The first line says whether an application can write, on every agent."""
+import re
+import signal
+import time
+
+from clusters import labs
+from findingslab import (check_status, cluster, findings, green_agents, paste, wait_finding,
+                         wait_healthy, wait_over)
+from harness import check, only_full, scenario
+
+JUDGE_S = 10  # so long a client may fail while an agent is green
+
+
+def signal_pooler(gateway, number):
+    """hapool runs on, so its stream to the agents stays open."""
+    for pid in labs.descendants(gateway.agent.pid):
+        labs.Process(pid).kill(number)
+
+
+def check_not_green_in_time(lab, since):
+    time.sleep(max(0, since + JUDGE_S - time.monotonic()))
+    check(not green_agents(lab), f"green {JUDGE_S} s after the fault: {green_agents(lab)}")
+
+
+@scenario
+def no_agent_is_green_without_a_gateway_or_while_writes_are_refused(run):
+    lab, _ = cluster(run, bouncers=1)
+    labs.wait_for("the gateway's word", lambda: lab.primary().status()["expected_gateways"])
+    wait_healthy(lab)
+    said = check_status(lab, r"Writes work: n\d is the primary; gateways that lead to it: 1 of 1\n"
+                             r"Ready for a failover: .*\nCommits: .*\nProven backup: none, .*\n"
+                             r"Notifications: nobody is told", 0)
+    check(not re.search(r"\bdown\b|would stop|\baway\b", said), said)
+
+    lab.bouncers[0].power_off()
+    check_not_green_in_time(lab, time.monotonic())
+    finding = wait_finding(lab, "no_gateway")
+    check_status(lab, "Writes fail: No PgBouncer serves: .*it has vanished", 6)
+    check(lab.hactl("doctor").returncode == 1, "doctor finds no problem")
+    paste(lab, finding)
+    wait_healthy(lab)
+
+    lab.hactl("settings", "set", "default_transaction_read_only=on", check=True)
+    wait_finding(lab, "writes_refused")
+    check_status(lab, "Writes fail: n.: the primary; default_transaction_read_only is on", 6)
+    lab.hactl("settings", "unset", "default_transaction_read_only", check=True)
+    wait_healthy(lab)
+
+
+@only_full
+def a_frozen_or_cut_off_pooler_is_found_by_its_probe(run):
+    lab, _ = cluster(run, gateways=2, bouncers=1)
+    labs.wait_for("all words", lambda: len(lab.primary().status()["expected_gateways"]) == 3)
+    wait_healthy(lab)
+    check(not re.search(r"\bdown\b|\baway\b", lab.hactl("gateway", check=True).stdout), "gateway")
+    for frozen, title in ((lab.bouncers, "PgBouncer"), (lab.gateways, "Pgpool-II")):
+        for gateway in frozen:
+            signal_pooler(gateway, signal.SIGSTOP)
+        check_not_green_in_time(lab, time.monotonic())
+        check(f"No {title} serves" in wait_finding(lab, "no_gateway")["text"], title)
+        for gateway in frozen:
+            signal_pooler(gateway, signal.SIGCONT)
+        wait_healthy(lab)
+    rule = ("OUTPUT", "-p", "tcp", "--dport", "5432", "-j", "REJECT")
+    lab.bouncers[0].exec("iptables", "-I", *rule)
+    run.note(wait_finding(lab, "no_gateway", 90)["text"])
+    lab.bouncers[0].exec("iptables", "-D", *rule)
+    wait_healthy(lab)
+
+
+@only_full
+def a_gateway_that_vanishes_is_missed_but_not_one_that_is_replaced_or_stopped(run):
+    lab, _ = cluster(run, bouncers=3)
+    first, second, last = lab.bouncers
+
+    def wait_expected(n):
+        labs.wait_for(f"{n} gateways to be expected", lambda: all(
+            len(node.status()["expected_gateways"]) == n for node in lab.nodes))
+    wait_expected(3)
+    first.stop_agent()
+    wait_expected(2)
+    second.power_off()
+    check(second.name in wait_finding(lab, "gateway_lost")["text"], "another gateway is named")
+    check_status(lab, "Writes work: .*1 of 2", 0)
+    first.start()
+    wait_healthy(lab)
+    wait_expected(2)
+
+    first.stop_agent()
+    last.stop_agent()
+    check("it was stopped" in wait_finding(lab, "no_gateway")["text"], "the last one is not missed")
+    for node in lab.nodes:
+        node.power_off()
+    lab.start()
+    wait_finding(lab, "no_gateway", 120)
+    second.start()
+    wait_over(lab, "no_gateway")
+    wait_expected(1)
+    check(not findings(lab.primary(), "gateway_lost"), "a replaced gateway is missed")

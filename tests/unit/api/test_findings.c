@@ -1,0 +1,178 @@
+/*
+ * Goal:   each trouble is a finding of its kind, the verdict follows from the list, and the others'
+ *         reports and the gateways' words are taken as docs/guide/notifications.md says.
+ * Method: the healthy scene, seen by n2, with one thing changed.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "agent/api/api_json.h"
+#include "agent/api/findings/board.h"
+#include "agent/api/findings/findings.h"
+#include "agent/api/findings/verdict.h"
+#include "agent/core/advice/warning.h"
+#include "tests/unit/core/core_scenes.h"
+
+static struct core core;
+static struct api_board board;
+
+/* The verdict's title, and the codes of all findings but the notes. Valid until the next call. */
+static const char *
+look(void)
+{
+    static char seen[400];
+    const struct api_view view = {
+        .core = &core, .now = core.now, .wall_ms = SCENE_WALL_MS, .board = &board};
+    struct picture p;
+
+    picture_make(&p, &view);
+    json_t *findings = findings_json(&p);
+    json_t *verdict = verdict_json(&p, findings);
+
+    (void)snprintf(seen, sizeof seen, "%s:", get_text(verdict, "title"));
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        const json_t *f = json_array_get(findings, i);
+
+        if (strcmp(get_text(f, "severity"), "note") != 0) {
+            (void)snprintf(seen + strlen(seen),
+                           sizeof seen - strlen(seen),
+                           " %s%s",
+                           get_text(f, "code"),
+                           get_text(f, "last_known")[0] != 0 ? "(old)" : "");
+        }
+    }
+    json_decref(verdict);
+    json_decref(findings);
+    return seen;
+}
+
+static int
+set_up(void **state)
+{
+    (void)state;
+    json_decref(board.reports);
+    json_decref(board.mutes);
+    scene_healthy(&core, 1);
+    board = (struct api_board){.reports = json_object(),
+                               .mutes = json_object(),
+                               .serving_since = mono_add(core.now, -60000)};
+    return 0;
+}
+
+static void
+the_verdict_follows_from_the_findings(void **state)
+{
+    (void)state;
+    assert_string_equal(look(), "Healthy:");
+    scene_peer(&core, 0)->status.rule = RULE_WRAPAROUND_STOP;
+    assert_string_equal(look(), "Writes fail: writes_refused");
+    scene_peer(&core, 0)->status.rule = RULE_ARCHIVER_FAILS;
+    assert_string_equal(look(), "Needs attention: archiver_fails");
+    for (size_t i = 0; i < 2; i++) {
+        (void)json_object_set_new(board.mutes,
+                                  i == 0 ? "archiver_fails" : "writes_refused",
+                                  json_pack("{s:I}", "until_ms", (json_int_t)SCENE_WALL_MS + 1));
+    }
+    assert_string_equal(look(), "Healthy: archiver_fails");
+    scene_peer(&core, 0)->status.rule = RULE_WRAPAROUND_STOP;
+    assert_string_equal(look(), "Writes fail: writes_refused");
+}
+
+static void
+no_rule_that_asks_for_attention_is_green(void **state)
+{
+    (void)state;
+    for (uint16_t rule = 1; rule < 1000; rule++) {
+        scene_peer(&core, 2)->status.rule = rule;
+        /* With those two, the primary's phase of commits is what is judged. */
+        if (warning_asks_attention(rule) && rule != RULE_COMMITS_WAIT &&
+            rule != RULE_CLIENTS_WAIT) {
+            assert_string_not_equal(look(), "Healthy:");
+        }
+    }
+}
+
+static void
+report_of_n3(const char *code, int age_s)
+{
+    /* clang-format off */
+    (void)json_object_set_new(board.reports, SCENE_IPS[2], json_pack(
+        "{s:I,s:[{s:s,s:s,s:s,s:s,s:s,s:i,s:I}]}", "heard_ms", (json_int_t)SCENE_WALL_MS, "findings",
+        "id", code, "code", code, "severity", "warning", "address", SCENE_IPS[2],
+        "reporter", SCENE_IPS[2], "tell_after_s", 15,
+        "since_ms", (json_int_t)SCENE_WALL_MS - age_s * 1000));
+    /* clang-format on */
+}
+
+static void
+what_a_member_has_reported_is_shared_and_outlasts_it(void **state)
+{
+    (void)state;
+    report_of_n3("of_a_later_version", 0);
+    assert_string_equal(look(), "Needs attention: of_a_later_version");
+    report_of_n3("disk_fills", 20);
+    assert_string_equal(look(), "Needs attention: disk_fills");
+    scene_peer(&core, 2)->heard_at = mono_add(core.now, -60000);
+    assert_string_equal(look(), "Not ready: member_lost not_ready disk_fills(old)");
+    report_of_n3("disk_fills", 2);
+    assert_string_equal(look(), "Not ready: member_lost not_ready");
+}
+
+static void
+hear(const char *name, int ago_s, const char *why, bool has_left)
+{
+    /* clang-format off */
+    json_t *word = json_pack("{s:s,s:s,s:s,s:s,s:b}",
+        "gateway", name, "host", name, "kind", "pgbouncer", "why", why, "has_left", has_left);
+    /* clang-format on */
+
+    assert_true(gateway_roll_hear(&board.gateways, word, mono_add(core.now, -ago_s * 1000LL)));
+    json_decref(word);
+}
+
+static void
+a_gateway_is_expected_until_it_leaves_or_is_replaced(void **state)
+{
+    (void)state;
+    hear("a", 51, "", false);
+    hear("b", 50, "", false);
+    hear("a", 40, "", false);
+    assert_string_equal(look(), "Writes fail: no_gateway");
+    hear("b", 9, "", false);
+    assert_string_equal(look(), "Writes are not confirmed: gateway_lost writes_unconfirmed");
+    hear("b", 1, "", false);
+    assert_string_equal(look(), "Needs attention: gateway_lost");
+    hear("c", 1, "", false);
+    assert_string_equal(look(), "Healthy:");
+    hear("c", 0, "", true);
+    assert_string_equal(look(), "Healthy:");
+    hear("b", 0, "", true);
+    assert_string_equal(look(), "Writes are not confirmed: writes_unconfirmed");
+    assert_int_equal(gateway_roll_forget(&board.gateways, core.now), 1);
+    hear("d", 30, "refused", false);
+    hear("d", 0, "refused", false);
+    json_t *said = gateway_roll_json(&board.gateways, core.now);
+
+    board.gateways = (struct gateway_roll){0};
+    gateway_roll_take(&board.gateways, said, core.now);
+    json_decref(said);
+    assert_string_equal(look(), "Writes fail: no_gateway");
+    assert_int_equal(gateway_roll_forget(&board.gateways, core.now), 0);
+}
+
+int
+main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(the_verdict_follows_from_the_findings, set_up),
+        cmocka_unit_test_setup(no_rule_that_asks_for_attention_is_green, set_up),
+        cmocka_unit_test_setup(what_a_member_has_reported_is_shared_and_outlasts_it, set_up),
+        cmocka_unit_test_setup(a_gateway_is_expected_until_it_leaves_or_is_replaced, set_up),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
