@@ -87,25 +87,33 @@ find_scripts() {
     done
 }
 
-# HA_HOOKS and WEBHOOK_SECRET (docs/guide/monitoring.md).
+# The variable $1 names a Docker secret, which the stack calls $2 and the agent reads as $3. No manager can read it, so
+# the check of the file gets $4 in its place.
+find_named_secret() {
+    local name=${!1:-}
+    if [ -z "$name" ]; then
+        return 0
+    elif is_secret_of_cluster "$name"; then
+        fault "$1=$name is a secret of the cluster; allowed: a separate one"
+    elif [[ ! $name =~ ^[A-Za-z0-9][A-Za-z0-9_.-]*$ ]] || ! has_secret "$name"; then
+        fault "$1: no such secret; create it: docker secret create NAME FILE"
+    else
+        extra[$3_FILE]=/run/secrets/$2_secret
+        config_args+=(-e "$3=$4")
+        echo "      - {source: $2, target: $2_secret, mode: 0400}" >>"$scratch/extra-secrets-used"
+        echo "  $2: {external: true, name: \"$name\"}" >>"$scratch/extra-secrets-named"
+    fi
+}
+
+# HA_HOOKS and WEBHOOK_SECRET (docs/guide/monitoring.md), and NOTIFY_SECRET.
 find_hooks() {
     if [ -n "${HA_HOOKS:-}" ]; then
         find_scripts HA_HOOKS hook "$HOOKS_DIR"
         # Without a config there would be no such directory in a task.
         ! grep -qs "target: $HOOKS_DIR/" "$scratch/extra-configs-used" || extra[HA_HOOKS]=$HOOKS_DIR
     fi
-    if [ -z "${WEBHOOK_SECRET:-}" ]; then
-        return 0
-    elif is_secret_of_cluster "$WEBHOOK_SECRET"; then
-        fault "WEBHOOK_SECRET=$WEBHOOK_SECRET is a secret of the cluster; allowed: a separate one"
-    elif [[ ! $WEBHOOK_SECRET =~ ^[A-Za-z0-9][A-Za-z0-9_.-]*$ ]] || ! has_secret "$WEBHOOK_SECRET"; then
-        fault "WEBHOOK_SECRET: no such secret; create it: docker secret create NAME FILE"
-    else
-        extra[HA_WEBHOOK_SECRET_FILE]=/run/secrets/webhook_secret
-        config_args+=(-e HA_WEBHOOK_SECRET=only-for-the-check)
-        echo "      - {source: webhook, target: webhook_secret, mode: 0400}" >>"$scratch/extra-secrets-used"
-        echo "  webhook: {external: true, name: \"$WEBHOOK_SECRET\"}" >>"$scratch/extra-secrets-named"
-    fi
+    find_named_secret WEBHOOK_SECRET webhook HA_WEBHOOK_SECRET only-for-the-check
+    find_named_secret NOTIFY_SECRET notify HA_NOTIFY https://check.invalid/
 }
 
 find_extras() {

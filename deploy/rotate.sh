@@ -13,7 +13,7 @@ rotation_there() {
     docker config ls --filter "label=hawser.rotation.of=$STACK" --format '{{.Label "hawser.rotation"}}'
 }
 
-# The exit status of `hactl status`: 0 all is well, 5 no failover would work, others no primary.
+# The exit status of `hactl status`: 0 all is well, 5 no failover would work, 6 writes fail, others no primary.
 cluster_health() {
     local status=0
     ask_agents hactl status >/dev/null 2>&1 || status=$?
@@ -156,7 +156,7 @@ rotate() {
     check
     [ -z "$from" ] || check_new_value "$of_agent"
     health=$(cluster_health)
-    if ! contains "$health" 0 5; then
+    if ! contains "$health" 0 5 6; then
         [ -n "$begun" ] || die "the cluster has no primary, and nothing was changed: $(me status)"
         health=5
     fi

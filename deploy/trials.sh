@@ -60,6 +60,12 @@ begin_trial_of_secrets() {
         --constraint "node.id==$(docker info --format '{{.Swarm.NodeID}}')"
 }
 
+begin_trial_of_receivers() {
+    begin_trial "NOTIFY_SECRET=$NOTIFY_SECRET" "$PRIMARY_IP" --env POSTGRES_PASSWORD=only-for-the-check \
+        --secret "source=$NOTIFY_SECRET,target=notify,mode=0400" --env HA_NOTIFY_FILE=/run/secrets/notify \
+        --constraint "node.id==$(docker info --format '{{.Swarm.NodeID}}')"
+}
+
 begin_trials_of_certificates() {
     local node address options dir=/var/lib/hawser-tls
     while read -r node address _; do
@@ -80,6 +86,9 @@ begin_trials_of_certificates() {
 # A deployment tries only what is new or restarts: it may be the answer to a lost node, and must not wait for that.
 check_in_tasks() {
     [ -z "$has_new_secret" ] || begin_trial_of_secrets
+    if [ -n "${NOTIFY_SECRET:-}" ] && { [ "${words[0]}" = check ] || will_start database; }; then
+        begin_trial_of_receivers
+    fi
     if [ -n "${HA_TLS_DIR:-}" ] &&
         { [[ ${words[0]} = check || -z ${running[HA_TLS_CA_FILE]:-} ]] || will_start database; }; then
         begin_trials_of_certificates

@@ -43,6 +43,7 @@ static const struct {
     {"HA_BACKUP_KEEP", KEEP, NULL, "HA_BACKUP", "may expire backups sooner"},
     {"HA_WEBHOOK_URL", OTHER, NULL, NULL, "ends the notifications of that webhook"},
     {"HA_WEBHOOK_SECRET_FILE", GONE, NULL, "HA_WEBHOOK_URL", "ends the webhook's signatures"},
+    {"HA_NOTIFY_FILE", GONE, NULL, NULL, "ends the notifications"},
     {"HA_HOOKS", GONE, NULL, NULL, "ends the notifications of hooks"},
     {"HA_CLIENT_TLS", WORD, "optional,required", NULL, "lets clients in without TLS"},
     {"HA_CLIENT_NETWORKS", GONE, NULL, NULL, "lets clients in from everywhere"},

@@ -18,6 +18,7 @@ HA_INITDB_SCRIPTS=initdb
 HA_HOOKS=hooks
 HA_WEBHOOK_URL=https://192.0.2.81/hook?a=1&b=2
 WEBHOOK_SECRET=backup_key
+NOTIFY_SECRET=app_pass
 HAWSER_SECRETS=AWS_SECRET_ACCESS_KEY=backup_key,APP_PASSWORD_FILE=app_pass
 """
 REFUSED = (
@@ -33,6 +34,8 @@ REFUSED = (
     ("HA_HOOKS=nowhere", "HA_HOOKS=nowhere: "),
     ("WEBHOOK_SECRET=absent", "WEBHOOK_SECRET: no such secret"),
     ("WEBHOOK_SECRET=hawser_ha_secret", "is a secret of the cluster"),
+    ("NOTIFY_SECRET=absent", "NOTIFY_SECRET: no such secret"),
+    ("HA_NOTIFY=https://a/hUsH", "its name in NOTIFY_SECRET"),
     ("HA_WEBHOOK_SECRET=hUsH", "its name in WEBHOOK_SECRET"),
     ("HA_INITDB_SCRIPTS=nowhere", "/nowhere is no readable directory"),
     ("HA_INITDB_SCRIPTS=large", "dump.sql: too large for a Docker config"))
@@ -66,6 +69,7 @@ def scripts_variables_and_secrets_of_other_programs_reach_the_databases():
                        f"target: /run/configs/hooks/notify mode: {0o555}",
                        "HA_HOOKS: /run/configs/hooks", "https://192.0.2.81/hook?a=1&b=2",
                        "HA_WEBHOOK_SECRET_FILE: /run/secrets/webhook_secret",
+                       "HA_NOTIFY_FILE: /run/secrets/notify_secret",
                        f"target: webhook_secret mode: {0o400}",
                        "target: ha_secret"):
             if wanted not in " ".join(database.replace("$$", "$").split()):
