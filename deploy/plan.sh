@@ -9,23 +9,28 @@
 declare -A swarm=() plan=()
 kept=''            # the variables without secrets
 BLOCKED_SECONDS=45 # more than a task needs to get over one failure
+NO_STACK=3
+is_blind='' # Swarm has not answered the plan's last survey
 
 # The hadeploy of an image before 0.4.0 has neither verb.
 can_plan() { [ -n "${preset[HA_CLUSTER_ID]+set}" ]; }
 
 # Writes the stack's services, the nodes and the tasks into a file. $1: the seconds for Swarm's first answer.
+# Its status is NO_STACK when Swarm says that there are no such services.
 survey() {
     local ids names tasks
     printf '\0\0\0' >"$scratch/survey"
     ids=$(timeout "$1" docker node ls -q) &&
-        names=$(timeout 15 docker service ls --filter "label=com.docker.stack.namespace=$STACK" --format '{{.Name}}') &&
-        [ -n "$names" ] && tasks=$(timeout 15 docker stack ps -q --no-trunc "$STACK") || return
+        names=$(timeout 15 docker service ls --filter "label=com.docker.stack.namespace=$STACK" --format '{{.Name}}') ||
+        return 1
+    [ -n "$names" ] || return "$NO_STACK"
     # shellcheck disable=SC2086 # one word each
     {
-        timeout 15 docker service inspect $names && printf '\0' && timeout 15 docker node inspect $ids || return
-        printf '\0'
-        timeout 15 docker inspect --type task $tasks || true # Swarm may have dropped an old one meanwhile
-        printf '\0'
+        tasks=$(timeout 15 docker service ps -q --no-trunc $names) && timeout 15 docker service inspect $names &&
+            printf '\0' && timeout 15 docker node inspect $ids || return 1
+        # Swarm may have dropped an old task meanwhile, but not all of them.
+        [ -z "$tasks" ] || tasks=$(timeout 15 docker inspect --type task $tasks) || [[ $tasks = *'"ID"'* ]] || return 1
+        printf '\0%s\0' "$tasks"
     } >"$scratch/survey.new"
     mv "$scratch/survey.new" "$scratch/survey"
 } 2>/dev/null </dev/null
@@ -39,7 +44,9 @@ see_tasks() { swarm=(); ! can_plan || { survey 15 && judge_survey; }; }
 # With $1, the agents are asked again, so that their word is no older than Swarm's.
 ask_plan() {
     local file kind key answering='' digests=()
-    survey 15 || true
+    is_blind=''
+    # The second try outlasts an election among the managers.
+    survey 15 || survey 15 || [ $? -eq "$NO_STACK" ] || is_blind=1
     [ -z "$1" ] || see_status || true
     for key in "${!seen[@]}"; do [[ $key != answers.* ]] || answering+=" ${key#*.}"; done
     for kind in database $(gateways); do
@@ -68,12 +75,22 @@ make_plan() {
         ask_plan again
     fi
     tell_plan >&2
-    if [[ -n ${plan[danger]:-} && -n $force ]]; then
-        warn "${plan[danger]}"
+    if [ -n "$is_blind" ]; then
+        refuse_unless_forced \
+            "Swarm does not describe the stack $STACK, so a deployment may stop the writes or weaken the policy" \
+            "Try again"
     elif [ -n "${plan[danger]:-}" ]; then
-        fault "${plan[danger]}. Bring that member back, or remove it; deploy --force goes on all the same"
+        refuse_unless_forced "${plan[danger]}" "Bring that member back, or remove it"
+    elif [[ ${plan[restarts]:-} = *@(database|witness)* && -z ${seen[cluster_id]:-} ]]; then
+        # This is no refusal, because the deployment may be what brings the cluster back.
+        warn "no agent answers, so the members restart even if that stops the writes"
     fi
     end_if_faulty
+}
+
+# $1: the danger. $2: the remedy.
+refuse_unless_forced() {
+    if [ -n "$force" ]; then warn "$1"; else fault "$1. $2; deploy --force goes on all the same"; fi
 }
 
 tell_plan() {
@@ -110,8 +127,8 @@ tell_failure() {
     [ -z "${swarm[log.$1]:-}" ] || timeout 10 docker service logs --raw --tail 5 "${swarm[log.$1]}" || true
 } >&2
 
-# After see_tasks(). Ends the program when something has been unable to start for long enough.
-blocked_since=''
+# After see_tasks(). Ends the program when something has been unable to start for long enough. Each wait has
+# its own `blocked_since`.
 end_if_blocked() {
     if [ -z "${swarm[blocked]:-}" ]; then blocked_since=''; else blocked_since=${blocked_since:-$SECONDS}; fi
     ((SECONDS - ${blocked_since:-$SECONDS} >= BLOCKED_SECONDS)) || return 0

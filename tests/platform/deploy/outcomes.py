@@ -56,6 +56,27 @@ def a_deployment_after_the_loss_is_not_planned():
         yield f"{got}: {said[-900:]}"
 
 
+def a_stack_that_swarm_does_not_describe_is_not_taken_for_a_new_one():
+    """A single task may be gone, since Swarm drops old ones."""
+    for silent, words, wanted in (("services", ["deploy"], (1, True, False)),
+                                  ("tasks", ["deploy"], (1, True, False)),
+                                  ("services", ["check"], (1, True, False)),
+                                  ("services", ["deploy", "--force"], (0, True, True)),
+                                  ("a-task", ["deploy"], (0, False, True))):
+        got, said = hawser_on_a_swarm(TWO, *words, **RUNNING, JSON=cluster(1), SILENT=silent)
+        if (got, "Swarm does not describe" in said, "planned:" in said) != wanted:
+            yield f"{silent}, {words}: {got}: {said[-900:]}"
+
+
+def members_restart_with_a_warning_when_no_agent_answers():
+    """The deployment may be what brings the cluster back."""
+    specs = json.dumps([{"Spec": {"Name": "hawser_database"}}])
+    for status in "", cluster(1):
+        got, said = hawser_on_a_swarm(TWO, "deploy", **RUNNING, JSON=status, SPECS=specs)
+        if got != 0 or ("no agent answers, so" in said) == bool(status):
+            yield f"{status}: {got}: {said[-900:]}"
+
+
 def a_primary_that_stays_another_is_a_failure():
     for line, status, wanted, switches in (
             ("HA_DECLARATION=6", cluster(2), "the cluster has recorded 7", False),
@@ -124,6 +145,8 @@ CHECKS = (a_repeated_file_brings_its_primary_back_by_a_switchover,
           under_auto_a_repeated_primary_leaves_the_cluster_alone,
           distribute_fails_when_it_leaves_a_node_out,
           a_deployment_after_the_loss_is_not_planned, a_primary_that_stays_another_is_a_failure,
+          a_stack_that_swarm_does_not_describe_is_not_taken_for_a_new_one,
+          members_restart_with_a_warning_when_no_agent_answers,
           status_and_declare_ask_no_swarm, a_question_to_a_lost_leader_is_repeated_aloud,
           a_cluster_that_may_take_hours_to_begin_is_not_waited_for,
           the_status_names_the_edit_that_keeps_a_moved_primary,

@@ -33,7 +33,8 @@ case "$1 $2" in
     printf 'node%s w 192.0.2.1%s \\n' 1 1 2 2 3 3 3 3 ;;
 "service ls") [ "${SILENT:-}" != ls ] || exit 1; printf '%s' "${SERVICES:-}" ;;
 "service inspect")
-    [[ -z ${SPECS:-} || $* = *--format* ]] || { echo "$SPECS"; exit; }
+    [[ $* = *--format* || ${SERVICES:-} != *"$3"* ]] ||
+        { [ "${SILENT:-}" != services ] || exit 1; echo "${SPECS:-[]}"; exit; }
     [[ -z ${UPDATED:-} || ( $* != *running* && $* != *UpdateStatus* ) ]] || exit 0
     [ "${SILENT:-}" != inspect ] || exit 1
     [ -n "${SERVICES:-}" ] || exit 1
@@ -55,6 +56,7 @@ case "$1 $2" in
 "service ps") [[ $* != *_check_*_database ]] || { echo "${PROBED:-Complete}"; exit; }
     [[ $* != *_check_*_volumes ]] || { echo "$VOLUMES"; exit; }
     [[ $* != *_check_* ]] || { echo Complete; exit; }
+    [[ $* != *_database*_pgpool* ]] || { echo t1 t2; exit; }
     echo 'node2: "port is already allocated"' ;;
 "stack --help") echo "  config " ;;
 "stack config") echo "# the tasks name $MEMBERS_PRIMARY_IP"
@@ -62,7 +64,9 @@ case "$1 $2" in
 "service logs") echo "${LOG:-$*}" ;;
 "ps -q" | "ps -a") echo "${MEMBER:-}" ;;
 "inspect --format" | "image inspect") printf '%s' "${SETTINGS:-}" ;;
-"inspect --type") [[ $* != *JobIteration* ]] || echo "1 complete" ;;
+"inspect --type") [ "${SILENT:-}" != tasks ] || { echo []; exit 1; }
+    [ "${SILENT:-}" != a-task ] || { echo '[{"ID": "t1"}]'; exit 1; }
+    [[ $* != *JobIteration* ]] || echo "1 complete" ;;
 "logs --tail") echo "$*" ;;
 "network inspect") [[ $* = *absent ]] || echo swarm ;;
 "service update") echo "$*" >&2 ;;
