@@ -138,7 +138,7 @@ end_if_blocked() {
 
 # A lost machine is only a note: the deployment may be the answer to its loss.
 wait_for_tasks() {
-    local until=$((SECONDS + PRIMARY_SECONDS))
+    local until=$((SECONDS + PRIMARY_SECONDS)) blocked_since=''
     doing "waiting for the tasks"
     until see_tasks && [ -z "${swarm[blocked]:-}${swarm[coming]:-}" ]; do
         end_if_blocked

@@ -33,7 +33,7 @@ is_updated() {
 }
 
 wait_updated() {
-    local until=$((SECONDS + UPDATE_SECONDS)) look_at=$SECONDS
+    local until=$((SECONDS + UPDATE_SECONDS)) look_at=$SECONDS blocked_since=''
     ! is_updated "$@" || return 0
     say "waiting until all tasks of $1 are replaced"
     doing "Swarm updates $1"

@@ -224,12 +224,19 @@ def what_does_not_run_has_swarms_cause():
     def pending(swarm):
         return swarm.history(2, "pending", error="no suitable node", service="pgpool")
 
+    def after(state):
+        swarm = Swarm().history(3, "shutdown", "pending", error="port already in use")
+        swarm.tasks[-2]["Status"]["State"] = state
+        return swarm
+
     for swarm, kind, wanted in (
             (Swarm(), None, ""),
             (rejecting(), "blocked", "the database on n3 does not run: Swarm rejects its task: No"),
             (drained(), "blocked", "docker node update --availability active n3"),
             (Swarm().node(3, "Status", State="down"), "lost", "the node is down"),
             (Swarm().history(3, "rejected", "starting"), "coming", "is starting"),
+            (after("running"), "coming", "the task before it is still stopping"),
+            (after("shutdown"), "blocked", "its task is pending: port already in use"),
             (pending(Swarm()), "blocked", "pgpool does not run: its task is pending: no suitable"),
             (pending(Swarm().node(3, "Status", State="down")), "lost", "no suitable node"),
             (Swarm().history(2, "rejected", "ready", error="bind source", service="pgpool"),
@@ -238,6 +245,19 @@ def what_does_not_run_has_swarms_cause():
         if ({*got} & {"blocked", "lost", "coming"} != {kind} - {None}
                 or wanted not in "".join(got.get("warning", ""))):
             yield f"{wanted}: {got}"
+
+
+def a_wait_does_not_count_what_was_pending_in_the_wait_before():
+    """Each update has a pending task at its first look, and then ends."""
+    done = subprocess.run(["bash", "-c", read("deploy/plan.sh") + read("deploy/stages.sh") + """
+        say() { :; }; doing() { :; }; die() { echo "$*" >&2; exit 1; }
+        see_tasks() { swarm=([pending]=n2 [blocked]=n2); }
+        meanwhile() { SECONDS=$((SECONDS + BLOCKED_SECONDS)) has_ended=1; }
+        is_updated() { [ -n "$has_ended" ]; }
+        for step in 1 2; do has_ended=''; wait_updated database; done"""],
+                          capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        yield done.stderr
 
 
 def a_line_of_progress_that_arrives_in_parts_stays_whole():
@@ -252,4 +272,5 @@ CHECKS = (the_plan_names_each_change_and_restarts_only_its_service,
           a_newer_digest_and_an_edited_stack_file_restart_too,
           each_weakening_is_named_and_its_reverse_is_not, no_secret_is_shown_or_kept,
           no_member_is_stopped_while_another_cannot_start, swarm_goes_back_only_to_what_has_run,
+          a_wait_does_not_count_what_was_pending_in_the_wait_before,
           what_does_not_run_has_swarms_cause, a_line_of_progress_that_arrives_in_parts_stays_whole)
