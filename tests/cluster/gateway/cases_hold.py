@@ -92,6 +92,7 @@ def open_transaction(lab, gateway, port=None):
 @sharing
 def a_switchover_ends_sessions_between_their_transactions(run, lab):
     old = settle(lab)
+    n_forced = old.metric("hawser_holds_forced_total")
     clients = begin_clients(lab)
     idle, transaction = session(lab, lab.gateways[0]), open_transaction(lab, lab.gateways[1])
     new = others(lab, old)[0]
@@ -105,6 +106,7 @@ def a_switchover_ends_sessions_between_their_transactions(run, lab):
     lab.wait_primary(new)
     check([farewell(idle), farewell(transaction)] == [SHUTDOWN] * 2, "sessions end otherwise")
     end_clients(run, lab, clients, 1)
+    check(old.metric("hawser_holds_forced_total") == n_forced, "a session was waited for in vain")
     check(new.sql("DELETE FROM requests WHERE n = -1 RETURNING n", database="shop") != "",
           "the long transaction is lost")
 

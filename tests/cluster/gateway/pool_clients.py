@@ -42,7 +42,9 @@ class Client(threading.Thread):
     def __init__(self, lab, gateways, manner="pausing", port=None, statement=None):
         super().__init__(daemon=True)
         self.lab, self.gateways, self.manner, self.port = lab, gateways, manner, port
-        self.statement = statement or "INSERT INTO requests VALUES ({})"
+        # A pipeline of quick statements runs empty by itself now and then.
+        self.statement = statement or ("INSERT INTO requests SELECT {}"
+                                       + " FROM pg_sleep(0.02)" * (manner == "pipeline"))
         self.answered, self.failed, self.errors, self.unanswered = [], [], [], []
         self.over = threading.Event()
         self.session = None
