@@ -2,9 +2,9 @@
 from concurrent.futures import ThreadPoolExecutor
 import signal
 
-from cases_quiet import LEASE_MS, LONGEST, declare, switch_over, wait_poolers
+from cases_quiet import LEASE_MS, LONGEST, declare, settle, switch_over, wait_poolers
 from clusters import wait_settled
-from gatewaylab import SHARED, claim, freeze, new_lab, others, share
+from gatewaylab import claim, freeze, new_lab, others, sharing_one
 from gateways import APP, BALANCED, READ_PORT, labs
 from harness import check, only_full
 from pool_clients import Client, farewell, session, sqlstate
@@ -13,43 +13,29 @@ import wire_session as wire
 SHUTDOWN = "57P01"
 
 
-def start(lab):
+def found(lab):
     lab.up()
     lab.start()
     primary = wait_settled(lab)
     primary.sql(f"CREATE ROLE app LOGIN PASSWORD $p${APP}$p$")
     primary.sql("CREATE DATABASE shop OWNER app")
     primary.sql("SET ROLE app; CREATE TABLE requests (n int PRIMARY KEY)", database="shop")
+
+
+def start(lab):
+    found(lab)
     lab.start_gateways()
     return lab
 
 
-def shared(run):
-    if SHARED["lab"] is None:
-        SHARED["lab"] = new_lab(run, gateways=2, bouncers=1, lease_ms=LEASE_MS, failover="auto",
-                                env={"HA_PAUSE_MS": LONGEST})
-        SHARED["lab"].is_kept = False
-        start(SHARED["lab"])
-    return SHARED["lab"]
-
-
-def sharing(function):
-    return share(shared, function)
+sharing = sharing_one(start, gateways=2, bouncers=1, lease_ms=LEASE_MS, failover="auto",
+                      env={"HA_PAUSE_MS": LONGEST})
 
 
 def own(run, **more):
     claim(None)
     run.labs.append(new_lab(run, lease_ms=LEASE_MS, **more))
     return start(run.labs[-1])
-
-
-def settle(lab):
-    primary = wait_settled(lab)
-    for gateway in lab.gateways + lab.bouncers:
-        gateway.wait_right()
-    for node in lab.databases:
-        wait_poolers(node, *["ready"] * len(lab.gateways + lab.bouncers))
-    return primary
 
 
 def begin_clients(lab, manners=("pausing", "pausing", "busy", "pipeline"), gateways=None, **more):

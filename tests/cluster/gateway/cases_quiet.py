@@ -6,7 +6,7 @@ import subprocess
 import time
 
 from clusters import wait_settled
-from gatewaylab import SHARED, claim, freeze, new_lab, others, share
+from gatewaylab import claim, freeze, new_lab, others, sharing_one
 from gateways import labs
 from harness import check, only_full, scenario
 import signing
@@ -24,17 +24,8 @@ def start(lab):
     settle(lab)
 
 
-def shared(run):
-    if SHARED["lab"] is None:
-        SHARED["lab"] = new_lab(run, gateways=0, bouncers=3, lease_ms=LEASE_MS,
-                                env={"HA_PAUSE_MS": LONGEST})
-        SHARED["lab"].is_kept = False
-        start(SHARED["lab"])
-    return SHARED["lab"]
-
-
-def sharing(function):
-    return share(shared, function)
+sharing = sharing_one(start, gateways=0, bouncers=3, lease_ms=LEASE_MS,
+                      env={"HA_PAUSE_MS": LONGEST})
 
 
 def own(run, pause_ms=None, **more):
@@ -57,10 +48,11 @@ def wait_poolers(node, *states):
 def settle(lab):
     """The primary, once every agent has every gateway."""
     primary = wait_settled(lab)
+    poolers = lab.gateways + lab.bouncers
     for n in lab.databases:
-        wait_poolers(n, *["ready"] * len(lab.bouncers))
-    for b in lab.bouncers:
-        b.wait_right()
+        wait_poolers(n, *["ready"] * len(poolers))
+    for pooler in poolers:
+        pooler.wait_right()
     return primary
 
 

@@ -59,6 +59,17 @@ def share(shared, function):
     return scenario(wrapped)
 
 
+def sharing_one(start, **options):
+    """A decorator like share(), for a cluster with those options that start(lab) starts once."""
+    def shared(run):
+        if SHARED["lab"] is None:
+            SHARED["lab"] = new_lab(run, **options)
+            SHARED["lab"].is_kept = False
+            start(SHARED["lab"])
+        return SHARED["lab"]
+    return lambda function: share(shared, function)
+
+
 def others(lab, node):
     return [n for n in lab.databases if n is not node]
 
