@@ -1,7 +1,10 @@
 """Gateways and agents of different releases never work against each other."""
+import cases_hold
+import cases_quiet
 import clusters
 import gateways
 import mixed
+import pool_clients
 import release
 from harness import wait_for
 from waiting import holds_for
@@ -43,3 +46,33 @@ def test_gateways_of_either_release_follow_agents_of_either(place):
     mixed.hactl_does(lab, "level", "release")
     mixed.wait_level(lab, mixed.LEVEL)
     stay_attached(1, 3)
+
+
+def test_a_gateway_that_knows_no_hold_neither_blocks_nor_breaks_a_switchover(place):
+    """If the agents waited for its open transaction, they would call the switchover off."""
+    checkout = release.tree()
+    lab = gateways.GatewayLab(f"{place.dir}/c", gateways=2, lease_ms=6000, failover="auto",
+                              env={"HA_PAUSE": "call-off"})
+    place.labs.append(lab)
+    new, old = lab.gateways
+    cases_hold.found(lab)
+    new.start()
+    lab.hapool = f"{checkout}/build/tools/hapool/hapool"
+    old.start()
+    for gateway in lab.gateways:
+        gateway.wait_right()
+    primary = clusters.wait_settled(lab)
+    cases_quiet.wait_poolers(primary, "ready")
+    held, cut = cases_hold.begin_clients(lab, ["pausing"] * 2)
+    transaction = cases_hold.open_transaction(lab, old)
+
+    successor = next(node for node in lab.databases if node is not primary)
+    cases_quiet.switch_over(lab, successor)
+    assert pool_clients.farewell(transaction)
+    cut.wait_served()
+    cut.stop()
+    cases_hold.end_clients(place, lab, [held], 1)
+    stored = successor.sql("SELECT n FROM requests", database="shop").split()
+    assert set(cut.answered) <= set(map(int, stored))
+    assert primary.metric("hawser_holds_total") == 1
+    assert primary.metric("hawser_holds_forced_total") == 0
