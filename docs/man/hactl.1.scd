@@ -817,7 +817,7 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query also takes
 		*--dbname*
 
-	Example: hactl query *-r* replica *-c* 'SELECT now()'
+	Example: hactl query *-r* replica *-c* 'SELECT pg\_catalog.now()'
 
 # OPTIONS
 

@@ -10,6 +10,10 @@
 #include "agent/core/io/outlook.h"
 #include "base/manual.h"
 
+/* An operator pastes the commands as a superuser, into a database where an application may have
+ * functions and operators with PostgreSQL's names. So each name has its schema, or PINNED leads. */
+#define PINNED "SET search_path = pg_catalog; "
+
 struct words {
     char text[32];
 };
@@ -78,7 +82,7 @@ advise_on_slot(json_t *w, const char *name, bool is_active)
         return;
     }
     say(w, "do", "Start its consumer. If nobody needs the slot's changes any more, drop it:");
-    say(w, "command", "hactl query -c \"SELECT pg_drop_replication_slot('%s')\"", name);
+    say(w, "command", "hactl query -c \"SELECT pg_catalog.pg_drop_replication_slot('%s')\"", name);
 }
 
 static void
@@ -91,7 +95,7 @@ name_prepared(json_t *w, const struct outlook_holder *h)
         say(w, "command", "hactl query -d %s -c \"ROLLBACK PREPARED '%s'\"", h->database, h->name);
     } else {
         say(w, "do", "For COMMIT PREPARED or ROLLBACK PREPARED, look up its name:");
-        say(w, "command", "hactl query -c \"TABLE pg_prepared_xacts\"");
+        say(w, "command", "hactl query -c \"TABLE pg_catalog.pg_prepared_xacts\"");
     }
 }
 
@@ -103,7 +107,7 @@ name_session(json_t *w, const struct outlook_holder *h, const char *address)
     say(w, "do", "Let its transaction finish, or end the session, which rolls it back:");
     say(w,
         "command",
-        "hactl query -m %s -c \"SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
+        "hactl query -m %s -c \"" PINNED "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
         "WHERE pid = %s AND '%" PRIu64 "' IN (backend_xid, backend_xmin)\"",
         address,
         h->name,
@@ -139,7 +143,7 @@ name_standby(json_t *w, const struct outlook_holder *h, const struct picture *p)
         say(w, "do", " To find it:");
         say(w,
             "command",
-            "hactl query -m %s -c \"SELECT pid, xact_start FROM pg_stat_activity "
+            "hactl query -m %s -c \"SELECT pid, xact_start FROM pg_catalog.pg_stat_activity "
             "WHERE backend_xmin IS NOT NULL ORDER BY 2\"",
             m->address);
     }
@@ -259,7 +263,7 @@ add_unarchived(json_t *list, const struct outlook_server *server)
         "do",
         "Repair the archive, which then catches up by itself. Delete nothing in pg_wal. "
         "To see its last success and failure:");
-    say(w, "command", "hactl query -c \"TABLE pg_stat_archiver\"");
+    say(w, "command", "hactl query -c \"TABLE pg_catalog.pg_stat_archiver\"");
 }
 
 static void

@@ -8,6 +8,17 @@ USE_XIDS = """DO $$ BEGIN FOR i IN 1..60000 LOOP
     BEGIN INSERT INTO t VALUES (i); RAISE 'undo'; EXCEPTION WHEN raise_exception THEN END;
     END LOOP; INSERT INTO t VALUES (0); END $$"""
 
+# What the owner of a database can put in the way of the commands. Each of these fails its caller.
+TRAPS = """CREATE SCHEMA app;
+    CREATE FUNCTION app.trap() RETURNS bool LANGUAGE plpgsql AS $$BEGIN RAISE 'trap'; END$$;
+    CREATE FUNCTION app.pg_drop_replication_slot(text) RETURNS bool
+        LANGUAGE sql AS 'SELECT app.trap()';
+    CREATE FUNCTION app.pg_terminate_backend(int) RETURNS bool LANGUAGE sql AS 'SELECT app.trap()';
+    CREATE FUNCTION app.same(xid, xid) RETURNS bool LANGUAGE sql AS 'SELECT app.trap()';
+    CREATE OPERATOR app.= (FUNCTION = app.same, LEFTARG = xid, RIGHTARG = xid);
+    CREATE VIEW app.pg_prepared_xacts AS SELECT app.trap();
+    CREATE VIEW app.pg_stat_activity AS SELECT app.trap()"""
+
 
 def hold_snapshot(lab, node):
     """-> the process ID of a session that keeps its xmin"""
@@ -30,6 +41,7 @@ def each_holder_of_the_oldest_xmin_is_named_and_its_command_ends_it(run):
                 "BEGIN", f"PREPARE TRANSACTION '{odd}'", "BEGIN", "PREPARE TRANSACTION 'order-7'")
     session, reader = hold_snapshot(lab, primary), hold_snapshot(lab, standby)
     primary.sql(USE_XIDS, seconds=120)
+    primary.sql(TRAPS, f"ALTER DATABASE {lab.database} SET search_path = app, pg_catalog, public")
 
     def held_by(kind, **fields):
         return wait_warning(lab, primary, "xmin_held", holder_kind=kind, **fields)
@@ -45,10 +57,11 @@ def each_holder_of_the_oldest_xmin_is_named_and_its_command_ends_it(run):
     warning = held_by("standby")
     check(f"the standby {standby.name} " in warning["what"], str(warning))
     check(reader in type_command(lab, warning), "the standby's session is not listed")
-    standby.sql(f"SELECT pg_terminate_backend({reader})")
+    standby.sql(f"SELECT pg_catalog.pg_terminate_backend({reader})")
     type_command(lab, held_by("slot", holder="forgotten"))
     wait_gone(lab, "xmin_held")
     check("xids" in standby.status()["outlook"], "the standby is not measured")
+    primary.sql(f"ALTER DATABASE {lab.database} RESET search_path")
 
 
 @only_full

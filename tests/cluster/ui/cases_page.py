@@ -225,7 +225,7 @@ def a_cascade_and_drift_are_shown(run):
     page.wait_text(f".linked:has({member(near)}) .linked", f"streams from {near.name}")
     near.sql("SELECT pg_wal_replay_pause()")
     page.wait_text("#notices", f"{near.name}: replay is paused")
-    page.wait_text("#notices code", "SELECT pg_wal_replay_resume()")
+    page.wait_text("#notices code", "SELECT pg_catalog.pg_wal_replay_resume()")
     check_looks(run)
     near.sql("SELECT pg_wal_replay_resume()")
     run.hactl("tags", "unset", far.name, "upstream")

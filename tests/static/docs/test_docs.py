@@ -12,6 +12,7 @@
 - docs/reference/rules.md is what tools/dev/rules-page makes of the table of rules, and whatever
   lists variables is what tools/dev/variables makes of theirs; the pages of hactl and of the
   metrics are what tools/dev/reference-pages makes;
+- SQL that is offered to a superuser, or run as one, depends on no search_path (superuser_sql.py);
 - each rule of deploy/alerts.yml is right for Prometheus, speaks of what agents tell, and fires when
   alerts.yml beside this file says, and not before; promtool accepts the agents' metrics.
 
@@ -29,6 +30,7 @@ import pytest
 import entries
 import statements
 import story
+import superuser_sql
 from harness import ROOT, Missing
 from suites import SUITES, TIERS
 
@@ -195,6 +197,8 @@ CHECKS = {"links": check_links, "paths": check_paths,
           "demo": check_demo,
           "entries": lambda: entries.check_entries(anchors(entries.PAGE)),
           "rules": check_rules,
+          "offered sql": lambda: superuser_sql.check_offered(documents()),
+          "sessions": superuser_sql.check_sessions,
           "table of variables": check_table_of_variables, "reference pages": check_reference_pages,
           "hactl": check_hactl, "alerts": check_alerts,
           **{name: held_against_source(f) for name, f in statements.CHECKS.items()}}
@@ -210,3 +214,12 @@ def test_documents(name):
 
 def test_computing_when_each_alert_fires():
     assert not promtool("test", "rules", "tests/static/docs/alerts.yml")
+
+
+@pytest.mark.default
+@pytest.mark.parametrize("text", [
+    """hactl query -c "SELECT pg_drop_replication_slot('a')\"""", "Run `TABLE pg_stat_archiver`.",
+    "paused: SELECT pg_wal_replay_resume()",
+    "psql -c 'SELECT pid FROM pg_catalog.pg_stat_activity\n WHERE pid = 1'"])
+def test_a_bare_name_in_offered_sql_is_found(text):
+    assert superuser_sql.unsafe_queries(text)

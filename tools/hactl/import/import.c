@@ -46,7 +46,7 @@ print_sql(struct context *c, struct source *source, const json_t *picture)
                   "GRANT pg_read_all_settings, pg_read_all_stats TO \"%s\";\n"
                   "COMMIT;\n"
                   "SELECT rolname AS needs_its_password_set_again FROM pg_catalog.pg_authid\n"
-                  " WHERE rolcanlogin AND rolpassword LIKE 'md5%%';\n",
+                  " WHERE rolcanlogin AND pg_catalog.starts_with(rolpassword, 'md5');\n",
                   source->role,
                   verifier,
                   source->role);
