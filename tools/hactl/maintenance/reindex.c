@@ -8,10 +8,10 @@
 #include "tools/hactl/gateway/query.h"
 #include "tools/hactl/verbs.h"
 
-/* It runs as a superuser in databases where others may create objects. */
+/* It runs as a superuser in databases whose owners may create objects, and set a role. */
 #define SAFE                                                                                       \
     "SET LOCAL search_path = pg_catalog, pg_temp; SET statement_timeout = 0;"                      \
-    " SET lock_timeout = 0; SET client_min_messages = error;"
+    " SET role = none; SET lock_timeout = 0; SET client_min_messages = error;"
 
 /*
  * The statements that repair a database, in their order: a version is recorded only after all that
