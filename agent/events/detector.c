@@ -40,6 +40,7 @@ struct look {
     struct detector *d;
     const struct core *core;
     struct roster roster;
+    bool has_joined; /* this member, by the previous look: what the log says since then is new */
 };
 
 /* ---- events ---- */
@@ -150,8 +151,8 @@ report_reign(struct detector *d, const struct core *core, const struct reign_row
     struct cluster_event e = event_about(core, HAPPENED_FAILOVER, name, RULE_APPOINTING);
 
     e.reign = row->reign;
-    e.is_announced_here =
-        row->reign == core->state.reign && strcmp(row->holder_address, core->config.address) == 0;
+    /* A reinstalled member reads the reigns of its address again, but has another id. */
+    e.is_announced_here = row->reign == core->state.reign && row->holder == core->durable.id;
     if (!e.is_announced_here && row->wall_ms != 0 && row->wall_ms + OLD_NEWS_MS < core->wall_ms) {
         e.wall_ms = row->wall_ms; /* this member was away */
     }
@@ -200,7 +201,8 @@ follow_reigns(struct detector *d, const struct core *core, bool is_news)
 static bool
 is_catching_up(const struct look *l)
 {
-    return mono_sub(l->core->now, l->core->started_at) < CATCH_UP_MS || l->d->majority.is_lost;
+    return !l->has_joined || mono_sub(l->core->now, l->core->started_at) < CATCH_UP_MS ||
+           l->d->majority.is_lost;
 }
 
 /* The successor announces the beginning, because the primary's agent may be about to end. */
@@ -579,7 +581,7 @@ detector_follow(struct detector *detector, const struct core *core)
     if (!is_due && s->handover == detector->handover && s->is_paused == detector->is_paused) {
         return;
     }
-    struct look l = {.d = detector, .core = core};
+    struct look l = {.d = detector, .core = core, .has_joined = detector->was_member};
 
     roster_make(&l.roster, core);
     follow_members(&l);
@@ -587,6 +589,7 @@ detector_follow(struct detector *detector, const struct core *core)
     follow_pause(&l);
     detector->is_planned |= s->handover != 0;
     detector->looked_at = core->now;
+    detector->was_member = core_self(core) != NULL;
     if (s->opened_reign != 0 && core_self(core) != NULL) {
         watch_conditions(&l);
     }

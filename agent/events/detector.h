@@ -42,6 +42,7 @@ struct detector {
     uint64_t handover_reign;
     bool is_planned; /* the last primary stopped on purpose, and no other serves yet */
     bool is_paused;
+    bool was_member; /* at the last look */
     uint64_t members_generation;
     struct detector_member members[HA_MEMBER_SLOTS];
 

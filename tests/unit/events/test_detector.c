@@ -129,6 +129,32 @@ a_lost_primary_is_explained_until_it_is_back(void **unused)
     assert_false(detector_explain_outage(&detectors[1], &lab.nodes[1].core, &outage));
 }
 
+/* The log reaches it piece by piece, long after its start, and ends before its own admission. */
+static void
+a_reinstalled_member_announces_nothing_of_the_old_log(void **unused)
+{
+    static struct core core;
+    struct detector detector;
+
+    (void)unused;
+    begin(FAILOVER_DECLARED);
+    core = lab.nodes[0].core;
+    core.durable.id++;
+    memset(&core.state, 0, sizeof core.state);
+    detector_init(&detector, &core, on_event, NULL);
+    memset(n_announced, 0, sizeof n_announced);
+    for (unsigned step = 0; step < 3; step++) {
+        core.state = lab.nodes[0].core.state;
+        core.state.is_paused = step == 1;
+        core.now = mono_add(core.now, 1000);
+        detector_follow(&detector, &core);
+    }
+    assert_int_equal(detector.reign, core.state.reign);
+    for (unsigned kind = 0; kind < HAPPENED_KIND_COUNT; kind++) {
+        assert_int_equal(n_announced[kind], 0);
+    }
+}
+
 int
 main(void)
 {
@@ -137,6 +163,7 @@ main(void)
         cmocka_unit_test(a_failover_and_the_return_are_announced_once),
         cmocka_unit_test(a_member_that_is_cut_off_blames_nobody_else),
         cmocka_unit_test(a_lost_primary_is_explained_until_it_is_back),
+        cmocka_unit_test(a_reinstalled_member_announces_nothing_of_the_old_log),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
