@@ -2,7 +2,8 @@
  * The roles that the cluster needs, on a primary. A password that was changed in the environment (a
  * new Docker secret) is put into the server; a replication role that is missing or cannot log in is
  * put right; the agent's spare role is made. Once for each time that the server is a primary, and
- * the replication role again whenever a member does not stream.
+ * again when roles have changed, as by a restored pg_dumpall. The replication role also whenever a
+ * member does not stream.
  *
  * The fence refuses it without a lease, so no other server than the primary is ever changed.
  */
@@ -15,11 +16,13 @@
 #include "agent/postgres/catalog/pg_scram.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_rounds.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_sql.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "agent/postgres/sql/pg_way.h"
+#include "base/memory.h"
 
 #define RETRY_MS 2000
 #define TIMEOUT_MS 10000
@@ -30,6 +33,7 @@ enum role { ROLE_REPLICATION = 0, ROLE_SUPERUSER, ROLE_SPARE, ROLE_COUNT };
 enum column { COL_PASSWORD = 0, COL_MAY_REPLICATE };
 
 #define ROLE_BIT(role) (1U << (role))
+#define ALL_ROLES (ROLE_BIT(ROLE_COUNT) - 1)
 
 struct pg_roles {
     struct pg_session *session;
@@ -37,7 +41,8 @@ struct pg_roles {
     enum role role;   /* that is being looked at */
     bool is_outdated; /* `right` and the statement under way are of former passwords */
     uint64_t again_at_ms;
-    char *sent[ROLE_COUNT]; /* the verifier that was made last of the current password, or NULL */
+    struct pg_rounds rounds;
+    char *sent[ROLE_COUNT]; /* the verifier last known to be of the current password, or NULL */
 };
 
 static const char *
@@ -156,6 +161,16 @@ is_right(const struct postgres *pg, const struct pg_answer *answer)
            pg_scram_matches(stored, password_of(pg));
 }
 
+/* Stretching a password takes the loop's time, and any role may cause a round. */
+static void
+remember_verifier(struct pg_roles *r, const struct pg_answer *answer)
+{
+    if (answer->n_rows > 0 && !r->is_outdated) {
+        free(r->sent[r->role]);
+        r->sent[r->role] = MUST(strdup(pg_answer_get(answer, 0, COL_PASSWORD)));
+    }
+}
+
 static void
 on_seen(void *data, const struct pg_answer *answer)
 {
@@ -164,6 +179,7 @@ on_seen(void *data, const struct pg_answer *answer)
     if (answer->rc != HA_OK) {
         try_later(pg, answer);
     } else if (is_right(pg, answer)) {
+        remember_verifier(pg->roles, answer);
         pg->roles->right |= ROLE_BIT(pg->roles->role);
     } else {
         change(pg, answer->n_rows > 0);
@@ -180,6 +196,7 @@ pg_roles_on_look(struct postgres *pg)
         r->right = 0;
         return;
     }
+    pg_rounds_on_look(&r->rounds, pg);
     if (pg->look.is_refused || uv_now(pg->config.loop) < r->again_at_ms ||
         pg_session_is_busy(r->session)) {
         return;
@@ -188,7 +205,12 @@ pg_roles_on_look(struct postgres *pg)
         r->is_outdated = false;
         r->right = 0;
     }
-    if (r->right == ROLE_BIT(ROLE_COUNT) - 1) {
+    if ((r->right == 0 || r->right == ALL_ROLES) && pg_rounds_is_due(&r->rounds, pg)) {
+        pg_rounds_begin(&r->rounds, pg);
+        pg_rounds_end(&r->rounds, pg); /* `right` says what is left of the round */
+        r->right &= ROLE_BIT(ROLE_SPARE);
+    }
+    if (r->right == ALL_ROLES) {
         pg_session_reset(r->session);
         return;
     }

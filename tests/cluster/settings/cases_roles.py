@@ -223,3 +223,15 @@ def the_next_primary_keeps_them_and_says_what_cannot_be_changed(run):
     run.hactl("roles", "unset", "app")
     new.sql("DROP DATABASE shop WITH (FORCE)", "DROP ROLE app")
     run.hactl("switchover", old.name)
+
+
+@scenario
+def the_secrets_work_again_after_a_dump_has_changed_their_passwords(run):
+    """With no switchover, and while all standbys stream."""
+    primary = run.shared().primary()
+    verifiers = "SELECT rolpassword FROM pg_authid WHERE rolname IN ('postgres', 'replicator')"
+    dumped = primary.sql("BEGIN", "ALTER ROLE postgres PASSWORD 'old'",
+                         "ALTER ROLE replicator PASSWORD 'old'", verifiers, "COMMIT").split()
+    check(len(dumped) == 2, f"the roles have other names: {dumped}")
+    wait_for("both passwords to be set back",
+             lambda: not set(dumped) & set(primary.sql(verifiers).split()), 20)
