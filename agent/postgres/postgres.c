@@ -96,8 +96,16 @@ begin_job(struct postgres *pg, struct err *err)
     if (pg->postmaster.child != NULL || pg->data.is_running) {
         return err_set(err, HA_EREFUSED, "the server runs");
     }
+    pg_outlook_forget_server(pg);
     pg_job_start(pg, PG_JOB_DATA, pg->op.from, pg->op.kinds[pg->op.type].job, on_job_done);
     return HA_OK;
+}
+
+static int
+begin_standby(struct postgres *pg, struct err *err)
+{
+    pg_outlook_forget_server(pg);
+    return pg_server_start(pg, err);
 }
 
 static void
@@ -115,7 +123,7 @@ static const struct pg_op_kind OPERATIONS[PG_OP_COUNT] = {
     [PG_OP_CLONE]         = {.text = "clone", .begin = begin_job, .job = pg_clone, .cancel = cancel_job},
     [PG_OP_REWIND]        = {.text = "rewind", .begin = begin_job, .job = pg_rewind, .cancel = cancel_job},
     [PG_OP_START_PRIMARY] = {.text = "start_primary", .begin = pg_server_start, .cancel = pg_tool_cancel, .on_look = pg_server_started_primary, .end = pg_refused_end},
-    [PG_OP_START_STANDBY] = {.text = "start_standby", .begin = pg_server_start, .cancel = pg_tool_cancel, .on_look = pg_server_started_standby, .end = pg_refused_end},
+    [PG_OP_START_STANDBY] = {.text = "start_standby", .begin = begin_standby, .cancel = pg_tool_cancel, .on_look = pg_server_started_standby, .end = pg_refused_end},
     [PG_OP_FOLLOW]        = {.text = "follow", .begin = pg_server_follow, .on_look = pg_server_followed},
     [PG_OP_PROMOTE]       = {.text = "promote", .begin = pg_server_promote, .on_look = pg_server_promoted},
     [PG_OP_CHECKPOINT]    = {.text = "checkpoint", .begin = pg_server_checkpoint, .deadline_ms = PG_CHECKPOINT_MS, .gives_way_to = PG_OP_STOP_FAST},

@@ -13,6 +13,13 @@
 
 static const char *const HOLDERS[OUTLOOK_HOLDER_KINDS] = OUTLOOK_HOLDER_NAMES;
 
+/* Old figures appear only in warnings, which say how old they are. */
+static bool
+is_current(const struct outlook_server *server)
+{
+    return server->at_s != 0 && !server->is_outdated;
+}
+
 static void
 put_trend(json_t *o, const struct outlook_trend *trend)
 {
@@ -95,7 +102,7 @@ api_outlook_put(json_t *status, const struct picture *p)
         (void)json_array_append_new(disks, disk_json(&outlook->disks[i]));
     }
     (void)json_object_set_new(o, "disks", disks);
-    if (outlook->server.at_s != 0) {
+    if (is_current(&outlook->server)) {
         put_server(o, outlook);
     }
     (void)json_object_set_new(status, "outlook", o);
@@ -215,7 +222,7 @@ api_outlook_put_metrics(struct metrics_page *page, const struct picture *p)
         return;
     }
     put_disk_metrics(page, outlook);
-    if (outlook->server.at_s != 0) {
+    if (is_current(&outlook->server)) {
         put_server_metrics(page, &outlook->server);
     }
 }

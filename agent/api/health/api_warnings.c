@@ -258,7 +258,7 @@ add_unarchived(json_t *list, const struct outlook_server *server)
         "%s of WAL wait for the archive, the oldest for %s",
         size_of(server->unarchived.bytes).text,
         time_of(server->unarchived_s).text);
-    say_time_left(w, server->archive_left_s);
+    say_time_left(w, server->is_outdated ? 0 : server->archive_left_s);
     say(w,
         "do",
         "Repair the archive, which then catches up by itself. Delete nothing in pg_wal. "
@@ -297,6 +297,39 @@ add_disk(json_t *list, const struct outlook_disk *disk)
     say(w, "do", "Enlarge the disk, or free space on it. Delete nothing in PGDATA by hand.");
 }
 
+/* The commands go to the primary, so what a former one knew would mislead. */
+static bool
+has_lost_role(const struct core *core)
+{
+    return core->state.is_opened && core->state.holder != core->durable.id;
+}
+
+/* `list` is empty before. */
+static void
+add_server(json_t *list, const struct picture *p)
+{
+    const struct outlook_server *server = &p->view->outlook->server;
+
+    if (server->is_outdated && has_lost_role(p->core)) {
+        return;
+    }
+    for (enum outlook_holder_kind kind = 0; kind < OUTLOOK_HOLDER_KINDS; kind++) {
+        add_holder(list, p, kind);
+    }
+    add_counter(list, "xid_wraparound", "transaction", &server->xids);
+    add_counter(list, "multixact_wraparound", "multixact", &server->multixacts);
+    for (size_t i = 0; i < server->n_slots; i++) {
+        add_slot(list, p, &server->slots[i]);
+    }
+    add_unarchived(list, server);
+    for (size_t i = 0; server->is_outdated && i < json_array_size(list); i++) {
+        json_t *w = json_array_get(list, i);
+
+        put_u64(w, "measured_ago_s", server->measured_ago_s);
+        say(w, "what", " (as PostgreSQL last said, %s ago)", time_of(server->measured_ago_s).text);
+    }
+}
+
 json_t *
 api_warnings_json(const struct picture *p)
 {
@@ -306,15 +339,7 @@ api_warnings_json(const struct picture *p)
     if (outlook == NULL) {
         return list;
     }
-    for (enum outlook_holder_kind kind = 0; kind < OUTLOOK_HOLDER_KINDS; kind++) {
-        add_holder(list, p, kind);
-    }
-    add_counter(list, "xid_wraparound", "transaction", &outlook->server.xids);
-    add_counter(list, "multixact_wraparound", "multixact", &outlook->server.multixacts);
-    for (size_t i = 0; i < outlook->server.n_slots; i++) {
-        add_slot(list, p, &outlook->server.slots[i]);
-    }
-    add_unarchived(list, &outlook->server);
+    add_server(list, p);
     for (size_t i = 0; i < outlook->n_disks; i++) {
         add_disk(list, &outlook->disks[i]);
     }

@@ -97,7 +97,9 @@ struct outlook_wal {
 };
 
 struct outlook_server {
-    uint64_t at_s; /* of the loop; 0 = nothing here is known */
+    uint64_t at_s;           /* of the loop; 0 = nothing here is known */
+    bool is_outdated;        /* the server has stopped since, or does not answer */
+    uint64_t measured_ago_s; /* of an outdated one */
     bool is_primary;
     struct outlook_holder holders[OUTLOOK_HOLDER_KINDS]; /* the oldest of each kind */
     enum outlook_holder_kind oldest;

@@ -54,7 +54,7 @@ pg_forecast_note_minute(struct outlook *outlook)
     for (size_t i = 0; i < outlook->n_disks; i++) {
         note(&outlook->disks[i].free, outlook->disks[i].room.free_bytes);
     }
-    if (server->at_s != 0) {
+    if (server->at_s != 0 && !server->is_outdated) {
         note(&outlook->xmin_age, server->holders[server->oldest].age);
         note(&outlook->xid_age, server->xids.age);
     }
@@ -209,6 +209,23 @@ pg_forecast_take_server(struct outlook *outlook, const struct outlook_server *me
     judge_counter(&now.multixacts, now.is_primary);
     judge_wal(&now, &outlook->server, free_bytes);
     outlook->server = now;
+}
+
+/* A standby has nothing to be warned of that outlasts its sessions. */
+void
+pg_forecast_outdate_server(struct outlook *outlook, uint64_t now_s, bool has_ended)
+{
+    struct outlook_server *server = &outlook->server;
+
+    if (!server->is_primary) {
+        *server = (struct outlook_server){0};
+        return;
+    }
+    server->is_outdated = true;
+    server->measured_ago_s = now_s - server->at_s;
+    if (has_ended) {
+        server->holders[OUTLOOK_SESSION] = (struct outlook_holder){0};
+    }
 }
 
 unsigned

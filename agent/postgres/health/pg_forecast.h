@@ -16,6 +16,9 @@ void pg_forecast_judge_disk(struct outlook_disk *disk);
 /* Judges a measurement against the one before, which it then replaces. */
 void pg_forecast_take_server(struct outlook *outlook, const struct outlook_server *measured);
 
+/* No new measurement comes. The warnings stay, because their cause may have stopped the server. */
+void pg_forecast_outdate_server(struct outlook *outlook, uint64_t now_s, bool has_ended);
+
 unsigned pg_forecast_count_warnings(const struct outlook *outlook);
 
 #endif

@@ -148,8 +148,8 @@ on_tick(uv_timer_t *timer)
     const bool is_minute = o->ticks++ % MINUTE_TICKS == 0;
     const bool is_busy = pg->facts.lsn - o->lsn >= BUSY_WAL_BYTES;
 
-    if (now_s(pg) - o->known.server.at_s > STALE_S) {
-        pg_outlook_stop(pg);
+    if (o->known.server.is_outdated || now_s(pg) - o->known.server.at_s > STALE_S) {
+        pg_forecast_outdate_server(&o->known, now_s(pg), false);
     }
     if (pg_task_is_running(&o->task) || !(is_minute || is_busy || is_tense(&o->known))) {
         return;
@@ -191,7 +191,14 @@ pg_outlook_start(struct postgres *pg)
 void
 pg_outlook_stop(struct postgres *pg)
 {
+    pg_forecast_outdate_server(&pg->outlook->known, now_s(pg), true);
+}
+
+void
+pg_outlook_forget_server(struct postgres *pg)
+{
     pg->outlook->known.server = (struct outlook_server){0};
+    report(pg);
 }
 
 void

@@ -15,6 +15,9 @@ void pg_outlook_start(struct postgres *pg);
 void pg_outlook_stop(struct postgres *pg);
 void pg_outlook_close(struct postgres *pg);
 
+/* The data are replaced, or become those of a standby. */
+void pg_outlook_forget_server(struct postgres *pg);
+
 /* Borrowed from `pg`. */
 const struct outlook *pg_outlook_get(const struct postgres *pg);
 

@@ -97,3 +97,33 @@ def wraparound_and_a_forgotten_slot_are_announced_while_writes_go_on(run):
     disk = node.status()["outlook"]["disks"][0]
     check(disk["total_bytes"] == 900 << 20 and disk["wal_bytes"] >= 1 << 24 and
           10 << 20 < disk["table_bytes"] < 100 << 20, str(disk))
+
+
+@only_full
+def a_warning_outlasts_its_server_but_not_its_role(run):
+    lab = run.cluster(env={"POSTGRESQL_CONF": (
+        "autovacuum_freeze_max_age=100000|max_prepared_transactions=5")})
+    primary = lab.wait_primary()
+    other = next(n for n in lab.nodes if n is not primary)
+    primary.sql("CREATE TABLE t (n int)", "BEGIN", "PREPARE TRANSACTION 'order-7'")
+    primary.sql(USE_XIDS, seconds=120)
+    wait_warning(lab, primary, "xmin_held")
+
+    def held():
+        return [w for w in primary.status()["drift"] if w["code"] == "xmin_held"]
+
+    def has_figures():
+        return "\nhawser_xid_age{" in primary.http("/metrics", seconds=10)[1]
+
+    check(has_figures(), "a running server has no metrics")
+    primary.exec("chmod", "0", f"{primary.pgdata}/pg_notify")  # no start gets past that
+    lab.hactl("restart", primary.name, "--timeout", "5")
+    labs.wait_for("the age", lambda: held()[0].get("measured_ago_s", 0) > 10, 60, saw=held)
+    check("order-7" in held()[0]["command"] and " ago)" in held()[0]["what"], str(held()))
+    check(not has_figures(), "old figures are given as current")
+    lab.hactl("declare", other.ip)
+    lab.wait_primary(other)
+    labs.wait_for("the former primary to forget", lambda: not held() and not any(
+        m.get("has_local_warnings") for m in primary.status()["members"] if m["is_self"]), saw=held)
+    primary.exec("chmod", "700", f"{primary.pgdata}/pg_notify")
+    lab.wait_healthy()

@@ -18,12 +18,16 @@
 
 static struct outlook outlook;
 static struct outlook_disk *const disk = &outlook.disks[0];
+static struct core core;
+static const struct api_view view = {.outlook = &outlook};
+static struct picture picture = {.core = &core, .view = &view};
 
 static int
 empty_disk(void **state)
 {
     (void)state;
     memset(&outlook, 0, sizeof outlook);
+    memset(&core, 0, sizeof core);
     outlook.n_disks = 1;
     disk->room = (struct outlook_room){
         .name = "data", .total_bytes = 10000 * MB, .free_bytes = 10000 * MB, .has_wal = true};
@@ -57,9 +61,6 @@ measure(struct outlook_server *server, uint64_t later_s)
 static void
 assert_says(const char *text)
 {
-    static struct core core;
-    static const struct api_view view = {.outlook = &outlook};
-    static struct picture picture = {.core = &core, .view = &view};
     json_t *list = api_warnings_json(&picture);
 
     assert_int_equal(json_array_size(list), 1);
@@ -143,6 +144,35 @@ the_time_left_follows_from_the_backlog_of_the_archive(void **state)
                 "is full in 10 h");
 }
 
+static void
+a_slot_stays_named_while_its_server_is_stopped(void **state)
+{
+    struct outlook_server server = {.is_primary = true,
+                                    .holders[OUTLOOK_SESSION] = {.age = 150000000},
+                                    .slots = {{.name = "cdc", .bytes = 2000 * MB}},
+                                    .n_slots = 1};
+
+    (void)state;
+    assert_int_equal(measure(&server, 1), 1);
+    assert_int_equal(measure(&server, 30), 2);
+    pg_forecast_outdate_server(&outlook, server.at_s + 600, true);
+    assert_says("the replication slot cdc keeps 2000 MB of WAL (as PostgreSQL last said, 10 min "
+                "ago)");
+    pg_forecast_note_minute(&outlook);
+    assert_int_equal(outlook.xid_age.minutes.n, 0);
+
+    core.state.is_opened = true;
+    core.state.holder = core.durable.id + 1;
+    json_t *list = api_warnings_json(&picture);
+
+    assert_int_equal(json_array_size(list), 0);
+    json_decref(list);
+
+    server.holders[OUTLOOK_SESSION].age = 0;
+    assert_int_equal(measure(&server, 700), 1);
+    assert_says("the replication slot cdc keeps 2000 MB of WAL");
+}
+
 int
 main(void)
 {
@@ -153,6 +183,7 @@ main(void)
         cmocka_unit_test_setup(a_disk_that_stays_low_has_no_made_up_time, empty_disk),
         cmocka_unit_test_setup(a_slot_is_blamed_after_an_hour_without_progress, empty_disk),
         cmocka_unit_test_setup(the_time_left_follows_from_the_backlog_of_the_archive, empty_disk),
+        cmocka_unit_test_setup(a_slot_stays_named_while_its_server_is_stopped, empty_disk),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
