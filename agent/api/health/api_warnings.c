@@ -267,17 +267,10 @@ add_unarchived(json_t *list, const struct outlook_server *server)
 }
 
 static void
-add_disk(json_t *list, const struct outlook_disk *disk)
+say_bytes(json_t *w, const struct outlook_disk *disk)
 {
     const struct outlook_content *content = &disk->content;
 
-    if (!disk->is_warned) {
-        return;
-    }
-    json_t *w = begin(list, "disk_fills", MANUAL_LINK("a-disk-fills"));
-
-    put_text(w, "disk", disk->room.name);
-    put_u64(w, "free_bytes", disk->room.free_bytes);
     say(w,
         "what",
         "its %s disk has %s of %s free",
@@ -295,6 +288,41 @@ add_disk(json_t *list, const struct outlook_disk *disk)
     }
     say_time_left(w, disk->full_in_s);
     say(w, "do", "Enlarge the disk, or free space on it. Delete nothing in PGDATA by hand.");
+}
+
+static void
+say_inodes(json_t *w, const struct outlook_disk *disk)
+{
+    put_u64(w, "free_inodes", disk->room.free_inodes);
+    say(w,
+        "what",
+        "%sits %s disk has %" PRIu64 " of %" PRIu64 " inodes free, and each new file needs one",
+        disk->lacks_bytes ? "; " : "",
+        disk->room.name,
+        disk->room.free_inodes,
+        disk->room.total_inodes);
+    say(w,
+        "do",
+        "%sRemove small files outside PGDATA from that disk; `du --inodes -x` finds them.",
+        disk->lacks_bytes ? " " : "");
+}
+
+static void
+add_disk(json_t *list, const struct outlook_disk *disk)
+{
+    if (!disk->is_warned) {
+        return;
+    }
+    json_t *w = begin(list, "disk_fills", MANUAL_LINK("a-disk-fills"));
+
+    put_text(w, "disk", disk->room.name);
+    put_u64(w, "free_bytes", disk->room.free_bytes);
+    if (disk->lacks_bytes) {
+        say_bytes(w, disk);
+    }
+    if (disk->lacks_inodes) {
+        say_inodes(w, disk);
+    }
 }
 
 /* The commands go to the primary, so what a former one knew would mislead. */

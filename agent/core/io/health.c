@@ -33,6 +33,9 @@ static void
 note_host(struct health *h, const struct pg_probe *p, uint64_t reserve, struct mono now)
 {
     space_note(&h->space, p->free_bytes, p->total_bytes != 0 ? reserve : 0, now);
+    if (p->has_no_inodes) {
+        space_note_no_inodes(&h->space, reserve);
+    }
     if (p->has_made_ballast) { /* the room that it takes is no pace at which the disk fills */
         h->space.at = (struct mono){0};
     }
@@ -162,6 +165,20 @@ why_hung(const struct health *h, struct mono now, char *out, size_t size)
     }
 }
 
+static void
+why_disk_low(const struct health *h, char *out, size_t size)
+{
+    if (h->host.has_no_inodes) {
+        (void)snprintf(out, size, "its disk has no inodes left");
+        return;
+    }
+    (void)snprintf(out,
+                   size,
+                   "its disk has %llu MB left and fills by %llu MB/s",
+                   (unsigned long long)(h->host.free_bytes >> 20),
+                   (unsigned long long)(h->space.fill_per_s >> 20));
+}
+
 void
 health_why(const struct health *h, uint8_t verdict, struct mono now, char *out, size_t size)
 {
@@ -176,11 +193,7 @@ health_why(const struct health *h, uint8_t verdict, struct mono now, char *out, 
         why_hung(h, now, out, size);
         break;
     case HEALTH_DISK_LOW:
-        (void)snprintf(out,
-                       size,
-                       "its disk has %llu MB left and fills by %llu MB/s",
-                       (unsigned long long)(h->host.free_bytes >> 20),
-                       (unsigned long long)(h->space.fill_per_s >> 20));
+        why_disk_low(h, out, size);
         break;
     case HEALTH_DISK_SILENT:
         (void)snprintf(out, size, "its file system does not answer");

@@ -34,6 +34,8 @@ struct outlook_room {
     uint64_t total_bytes;
     uint64_t free_bytes;
     uint64_t used_bytes;
+    uint64_t total_inodes; /* 0 = the file system has no such limit */
+    uint64_t free_inodes;
     bool has_wal;
 };
 
@@ -50,6 +52,8 @@ struct outlook_disk {
     struct outlook_content content;
     struct outlook_trend free;
     uint64_t full_in_s; /* 0 = it does not fill steadily */
+    bool lacks_bytes;
+    bool lacks_inodes;
     bool is_warned;
 };
 

@@ -26,6 +26,7 @@ struct pg_probe {
     /* PG_PROBE_HOST */
     bool is_data_gone;
     bool is_read_only;
+    bool has_no_inodes; /* where the data or the WAL are written */
     bool is_tablespace_full;
     bool has_made_ballast;      /* after it has measured the room */
     bool is_postmaster_stopped; /* by a signal, or in a debugger */

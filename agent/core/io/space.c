@@ -25,3 +25,9 @@ space_note(struct space *space, uint64_t free_bytes, uint64_t reserve, struct mo
     space->free_bytes = free_bytes;
     space->at = now;
 }
+
+void
+space_note_no_inodes(struct space *space, uint64_t reserve)
+{
+    space->is_low = reserve != 0;
+}

@@ -13,6 +13,9 @@
 
 #include "base/mono.h"
 
+/* With fewer inodes a disk is as good as full: a checkpoint or a new WAL segment needs some. */
+#define SPACE_INODES_LEAST 16
+
 struct space {
     struct mono at; /* of the newest observation; {0} = none yet */
     uint64_t free_bytes;
@@ -22,5 +25,8 @@ struct space {
 
 /* Takes an observation. `reserve` = bytes that should stay free, 0 = not watched. */
 void space_note(struct space *space, uint64_t free_bytes, uint64_t reserve, struct mono now);
+
+/* After space_note(), of a disk that has space but takes no new file. */
+void space_note_no_inodes(struct space *space, uint64_t reserve);
 
 #endif

@@ -50,6 +50,7 @@ struct pg_canary {
     struct pg_probe_job job;
     bool is_running;
     bool is_tablespace_full; /* by the last job that has ended */
+    bool has_no_inodes;      /* the same */
     bool is_swept;
     bool is_new_session; /* of the question under way */
     bool is_ill;         /* the last question failed, and the log has it */
@@ -295,6 +296,7 @@ host_done(struct postgres *pg)
     const struct pg_probe *probe = &c->job.probe;
 
     c->is_tablespace_full = probe->is_tablespace_full;
+    c->has_no_inodes = probe->has_no_inodes;
     if (!c->is_running) {
         return;
     }
@@ -402,4 +404,10 @@ bool
 pg_canary_is_tablespace_full(const struct postgres *pg)
 {
     return pg->canary != NULL && pg->canary->is_tablespace_full;
+}
+
+bool
+pg_canary_has_no_inodes(const struct postgres *pg)
+{
+    return pg->canary != NULL && pg->canary->has_no_inodes;
 }

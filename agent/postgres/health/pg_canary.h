@@ -15,5 +15,6 @@ void pg_canary_stop(struct postgres *pg);
 void pg_canary_close(struct postgres *pg);
 
 bool pg_canary_is_tablespace_full(const struct postgres *pg);
+bool pg_canary_has_no_inodes(const struct postgres *pg);
 
 #endif

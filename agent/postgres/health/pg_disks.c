@@ -69,6 +69,8 @@ add_directory(struct pg_disks_job *job, const char *name, const char *path, enum
             .total_bytes = (uint64_t)fs.f_blocks * fs.f_frsize,
             .free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize,
             .used_bytes = (uint64_t)(fs.f_blocks - fs.f_bfree) * fs.f_frsize,
+            .total_inodes = fs.f_files,
+            .free_inodes = fs.f_favail,
         };
         (void)text_copy(room->name, sizeof room->name, name);
         job->contents[job->n++] = (struct outlook_content){.is_known = job->wants_content,

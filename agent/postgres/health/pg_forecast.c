@@ -12,6 +12,7 @@
 #define SLICES 6
 #define LOW_MINUTES 5
 #define LOW_BYTES (10 * GIGABYTE)
+#define LOW_INODES 100000
 #define LARGE_S 30
 #define ARCHIVE_LATE_S (5 * MINUTE_S)
 #define RESTING_AGE 1000 /* the xmin of a healthy slot trails a quiet server by a few IDs */
@@ -111,10 +112,9 @@ stays_low(const struct outlook_disk *disk)
     return is_low;
 }
 
-void
-pg_forecast_judge_disk(struct outlook_disk *disk)
+static bool
+fills_soon(struct outlook_disk *disk)
 {
-    disk->is_warned = stays_low(disk);
     disk->full_in_s = 0;
     for (size_t i = 0; i < HA_COUNT_OF(WINDOWS); i++) {
         const uint64_t lost = steady_loss(&disk->free, WINDOWS[i].slice_s);
@@ -124,10 +124,22 @@ pg_forecast_judge_disk(struct outlook_disk *disk)
         }
         disk->full_in_s = seconds_left(disk->room.free_bytes, lost, WINDOWS[i].slice_s);
         if (disk->full_in_s < WINDOWS[i].horizon_s) {
-            disk->is_warned = true;
-            return;
+            return true;
         }
     }
+    return false;
+}
+
+/* Inodes are warned of at once, because no burst of temporary files takes that many. */
+void
+pg_forecast_judge_disk(struct outlook_disk *disk)
+{
+    const struct outlook_room *room = &disk->room;
+
+    disk->lacks_bytes = fills_soon(disk) || stays_low(disk);
+    disk->lacks_inodes =
+        room->free_inodes < room->total_inodes / 10 && room->free_inodes < LOW_INODES;
+    disk->is_warned = disk->lacks_bytes || disk->lacks_inodes;
 }
 
 static void

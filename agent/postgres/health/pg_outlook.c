@@ -7,6 +7,7 @@
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/common/pg_task.h"
+#include "agent/postgres/health/pg_canary.h"
 #include "agent/postgres/health/pg_damage.h"
 #include "agent/postgres/health/pg_disks.h"
 #include "agent/postgres/health/pg_forecast.h"
@@ -112,7 +113,7 @@ take_disks(struct pg_outlook *o)
     }
     for (size_t i = 0; i < o->job.n; i++) {
         pg_forecast_judge_disk(&o->known.disks[i]);
-        if (o->known.disks[i].is_warned && o->ticks - o->content_tick >= WARNED_CONTENT_TICKS) {
+        if (o->known.disks[i].lacks_bytes && o->ticks - o->content_tick >= WARNED_CONTENT_TICKS) {
             o->content_tick = 0;
         }
     }
@@ -134,10 +135,12 @@ disks_done(struct postgres *pg)
 
 /* A warning is about to begin, or the operator waits for its end. */
 static bool
-is_tense(const struct outlook *known)
+is_tense(const struct postgres *pg)
 {
+    const struct outlook *known = &pg->outlook->known;
+
     return pg_forecast_count_warnings(known) > 0 || known->server.unarchived.is_large ||
-           known->server.slots[0].is_large;
+           known->server.slots[0].is_large || pg_canary_has_no_inodes(pg);
 }
 
 static void
@@ -151,7 +154,7 @@ on_tick(uv_timer_t *timer)
     if (o->known.server.is_outdated || now_s(pg) - o->known.server.at_s > STALE_S) {
         pg_forecast_outdate_server(&o->known, now_s(pg), false);
     }
-    if (pg_task_is_running(&o->task) || !(is_minute || is_busy || is_tense(&o->known))) {
+    if (pg_task_is_running(&o->task) || !(is_minute || is_busy || is_tense(pg))) {
         return;
     }
     o->lsn = pg->facts.lsn;

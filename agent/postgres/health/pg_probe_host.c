@@ -10,6 +10,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "agent/core/io/space.h"
 #include "agent/postgres/common/pg_file.h"
 #include "base/system/proc.h"
 #include "base/system/small_file.h"
@@ -39,10 +40,19 @@ look_at_data(struct pg_probe_job *job)
                               (access(path, F_OK) != 0 && errno == ENOENT);
 }
 
+/* A file system without a limit reports no inodes at all. */
+static bool
+has_fewer_inodes(const struct statvfs *fs, uint64_t least)
+{
+    return fs->f_files != 0 && fs->f_favail < least;
+}
+
+/* As with space, thrice the least must be free again, so that the border is crossed once. */
 static void
 look_at_disk(struct pg_probe_job *job)
 {
     static const char *const PLACES[] = {"", "/pg_wal"};
+    const uint64_t least_inodes = job->had_no_inodes ? 3 * SPACE_INODES_LEAST : SPACE_INODES_LEAST;
     char path[PATH_BYTES];
     struct statvfs fs;
 
@@ -54,11 +64,13 @@ look_at_disk(struct pg_probe_job *job)
         const uint64_t free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
 
         job->probe.is_read_only |= (fs.f_flag & ST_RDONLY) != 0;
+        job->probe.has_no_inodes |= has_fewer_inodes(&fs, least_inodes);
         if (job->probe.total_bytes == 0 || free_bytes < job->probe.free_bytes) {
             job->probe.free_bytes = free_bytes;
             job->probe.total_bytes = (uint64_t)fs.f_blocks * fs.f_frsize;
         }
     }
+    job->had_no_inodes = job->probe.has_no_inodes;
 }
 
 /* A full one ends no server, so it is no reason to hand over: the standbys have the same data. */
@@ -76,7 +88,8 @@ look_at_tablespaces(struct pg_probe_job *job)
         (void)snprintf(path, sizeof path, "%s/pg_tblspc/%.20s", job->pgdata, entry->d_name);
         job->probe.is_tablespace_full |= entry->d_name[0] != '.' && statvfs(path, &fs) == 0 &&
                                          fs.f_blocks != 0 &&
-                                         (uint64_t)fs.f_bavail * fs.f_frsize < FULL_BYTES;
+                                         ((uint64_t)fs.f_bavail * fs.f_frsize < FULL_BYTES ||
+                                          has_fewer_inodes(&fs, SPACE_INODES_LEAST));
     }
     if (dir != NULL) {
         (void)closedir(dir);
@@ -154,7 +167,7 @@ keep_ballast(struct pg_probe_job *job)
         if (geteuid() == 0 && st.st_uid != data.st_uid) { /* an older agent made it */
             (void)!fchownat(dir, name, data.st_uid, data.st_gid, AT_SYMLINK_NOFOLLOW);
         }
-    } else if (!job->probe.is_data_gone && !job->probe.is_read_only &&
+    } else if (!job->probe.is_data_gone && !job->probe.is_read_only && !job->probe.has_no_inodes &&
                job->probe.free_bytes >= ROOM_FOR_BALLAST * job->ballast_bytes) {
         make_ballast(job, dir, name, &data);
         job->probe.has_made_ballast = true;

@@ -39,6 +39,7 @@ struct pg_probe_job {
     /* Kept from look to look; all 0 when the server starts. */
     dev_t dev;
     ino_t ino;
+    bool had_no_inodes;
     struct pg_suspect suspects[PG_PROBE_SUSPECTS_MAX];
     struct {
         pid_t at[PG_PROBE_LISTED_MAX];

@@ -127,3 +127,31 @@ def a_warning_outlasts_its_server_but_not_its_role(run):
         m.get("has_local_warnings") for m in primary.status()["members"] if m["is_self"]), saw=held)
     primary.exec("chmod", "700", f"{primary.pgdata}/pg_notify")
     lab.wait_healthy()
+
+
+@only_full
+def a_disk_without_inodes_is_announced_and_then_counts_as_full(run):
+    lab = run.cluster(nodes=1, start=False)
+    node = lab.nodes[0]
+    disk = f"{node.dir}/data"
+    node.power_on()
+    node.exec("mount", "-t", "tmpfs", "-o", "size=20g,nr_inodes=5000", "tmpfs", disk)
+    lab.start()
+    lab.wait_primary()
+
+    def leave_free(n):
+        node.exec("sh", "-ec", f"mkdir -p {disk}/junk; cd {disk}/junk; "
+                  f"seq -f {n}.%g $(($(stat -fc %d .) - {n})) | xargs touch")
+
+    def is_said(text):
+        return text in lab.hactl("status").stdout
+
+    leave_free(300)
+    check("of 5000 inodes" in wait_warning(lab, node, "disk_fills")["what"], "inodes are not named")
+    check(not is_said("Sick"), "a disk that takes new files counts as full")
+    leave_free(5)
+    labs.wait_for("the server to be sick", lambda: is_said("Sick: n1: disk low"))
+    check("its disk has no inodes left" in node.log_text(), "the log has another reason")
+    node.exec("rm", "-r", f"{disk}/junk")
+    wait_gone(lab, "disk_fills")
+    labs.wait_for("the server to be well", lambda: not is_said("Sick"))

@@ -145,6 +145,25 @@ the_time_left_follows_from_the_backlog_of_the_archive(void **state)
 }
 
 static void
+few_inodes_are_warned_of_at_once(void **state)
+{
+    (void)state;
+    assert_false(fill(1, 0)); /* a file system without a limit */
+    disk->room.total_inodes = 50000000;
+    disk->room.free_inodes = 100000;
+    assert_false(fill(1, 0));
+    disk->room.total_inodes = 5000;
+    disk->room.free_inodes = 500;
+    assert_false(fill(1, 0));
+    disk->room.free_inodes = 499;
+    assert_true(fill(1, 0));
+    assert_says("its data disk has 499 of 5000 inodes free, and each new file needs one");
+    assert_true(fill(1, 9100 * MB) && fill(5, 0));
+    assert_says("its data disk has 900 MB of 10000 MB free; its data disk has 499 of 5000 inodes "
+                "free, and each new file needs one");
+}
+
+static void
 a_slot_stays_named_while_its_server_is_stopped(void **state)
 {
     struct outlook_server server = {.is_primary = true,
@@ -184,6 +203,7 @@ main(void)
         cmocka_unit_test_setup(a_slot_is_blamed_after_an_hour_without_progress, empty_disk),
         cmocka_unit_test_setup(the_time_left_follows_from_the_backlog_of_the_archive, empty_disk),
         cmocka_unit_test_setup(a_slot_stays_named_while_its_server_is_stopped, empty_disk),
+        cmocka_unit_test_setup(few_inodes_are_warned_of_at_once, empty_disk),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
