@@ -224,6 +224,7 @@ struct agent {
     uv_timer_t space_timer;
     uint64_t space_free_bytes;  /* the pool's result */
     uint64_t space_total_bytes; /* 0 = not known */
+    bool has_no_inodes;
 
     bool is_stepping; /* an event that comes meanwhile is queued */
     struct queued_event *first;

@@ -91,6 +91,7 @@ measure_in_pool(void *data)
     if (statvfs(agent->config.state_dir, &fs) == 0) {
         agent->space_free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
         agent->space_total_bytes = (uint64_t)fs.f_blocks * fs.f_frsize;
+        agent->has_no_inodes = fs.f_files != 0 && fs.f_favail < SPACE_INODES_LEAST;
     }
 }
 
@@ -102,6 +103,7 @@ measured(void *data)
 
     e.state_disk.free_bytes = agent->space_free_bytes;
     e.state_disk.total_bytes = agent->space_total_bytes;
+    e.state_disk.has_no_inodes = agent->has_no_inodes;
     cached(agent);
     if (e.state_disk.total_bytes != 0 && !agent->is_ending) {
         agent_event(agent, &e);

@@ -20,6 +20,9 @@ state_disk_on_space(struct core *core, struct effect_list *fx, const struct even
     const bool was_low = core->state_disk.is_low;
 
     space_note(&core->state_disk, event->state_disk.free_bytes, reserve, core->now);
+    if (event->state_disk.has_no_inodes) {
+        space_note_no_inodes(&core->state_disk, reserve);
+    }
     if (core->state_disk.is_low && !was_low) {
         effect_log_rule(fx, "state_disk", RULE_STATE_DISK_LOW, free_mb);
     } else if (!core->state_disk.is_low && was_low) {

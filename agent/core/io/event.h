@@ -143,6 +143,7 @@ struct event {
         struct {
             uint64_t free_bytes;
             uint64_t total_bytes;
+            bool has_no_inodes;
         } state_disk;
     };
 };

@@ -152,6 +152,7 @@ def a_disk_without_inodes_is_announced_and_then_counts_as_full(run):
     leave_free(5)
     labs.wait_for("the server to be sick", lambda: is_said("Sick: n1: disk low"))
     check("its disk has no inodes left" in node.log_text(), "the log has another reason")
+    labs.wait_for("the state's disk to be low", lambda: is_said("State disk low"))
     node.exec("rm", "-r", f"{disk}/junk")
     wait_gone(lab, "disk_fills")
     labs.wait_for("the server to be well", lambda: not is_said("Sick"))
