@@ -15,6 +15,7 @@
 #include "agent/core/lease/rules_ending.h"
 #include "agent/core/primary/rules_holder.h"
 #include "agent/core/replication/rules_slots.h"
+#include "agent/core/settings/rules_settings.h"
 #include "agent/core/site/rules_site.h"
 #include "agent/core/standby/cascade.h"
 #include "agent/core/standby/delay.h"
@@ -211,6 +212,7 @@ rules_postgres(struct core *core, struct effect_list *fx)
         cascade_watch(core);
         delay_step(core, fx);
         reads_step(core, fx);
+        settings_watch_primary(core, fx);
         slots_step(core, fx);
         site_watch(core, fx);
         heal_step(core, fx);

@@ -500,6 +500,12 @@ postgres_set_origin(struct postgres *pg, enum origin origin)
 }
 
 void
+postgres_set_imposed(struct postgres *pg, uint8_t imposed)
+{
+    pg_running_set_imposed(pg, imposed);
+}
+
+void
 postgres_set_site(struct postgres *pg, const struct site_wish *wish)
 {
     pg_site_set(pg, wish);

@@ -113,6 +113,9 @@ void postgres_set_reads(struct postgres *pg, const struct pg_reads_wish *wish);
  * runs keeps its rate. */
 void postgres_tune(struct postgres *pg, const struct postgres_config *config);
 
+/* The primary's `altered` of struct pg_settings_facts, on a standby. */
+void postgres_set_imposed(struct postgres *pg, uint8_t imposed);
+
 /* Whether the other site is asked for its primary, and whether this cluster follows it. */
 void postgres_set_site(struct postgres *pg, const struct site_wish *wish);
 

@@ -281,6 +281,14 @@ run_pg_replay(struct agent *agent, const struct effect *e)
 }
 
 static void
+run_pg_imposed(struct agent *agent, const struct effect *e)
+{
+    if (agent->postgres != NULL) {
+        postgres_set_imposed(agent->postgres, e->pg_imposed);
+    }
+}
+
+static void
 run_pg_reads(struct agent *agent, const struct effect *e)
 {
     if (agent->postgres != NULL) {
@@ -513,6 +521,7 @@ static void (*const TABLE[EFFECT_TYPE_COUNT])(struct agent *, const struct effec
     [EFFECT_PG_SLOTS] = run_pg_slots,
     [EFFECT_PG_REPLAY] = run_pg_replay,
     [EFFECT_PG_READS] = run_pg_reads,
+    [EFFECT_PG_IMPOSED] = run_pg_imposed,
     [EFFECT_PG_SITE] = run_pg_site,
     [EFFECT_PG_MILE] = run_pg_mile,
     [EFFECT_PG_SCRUB] = run_pg_scrub,

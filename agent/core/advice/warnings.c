@@ -287,6 +287,43 @@ warn_of_server(const struct warning_sink *sink, const struct picture_member *m)
     }
 }
 
+/* Standbys must run with the primary's value, but their own files have another. So the value is
+ * lost with the first restart after a switchover. */
+static void
+warn_of_alter_system(const struct warning_sink *sink)
+{
+    static const char *const NAMES[] = PG_LEAST_NAMES;
+    const struct picture *p = sink->picture;
+    char names[WARNING_TEXT_MAX] = "";
+    unsigned alone = 0;
+    size_t len = 0;
+
+    if (p->leader == NULL) {
+        return;
+    }
+    for (const struct picture_member *m = p->members; m < p->members + p->n; m++) {
+        if (m->is_fresh && m->status.pg.settings.is_read) {
+            alone |=
+                p->leader->status.pg.settings.altered & ~(unsigned)m->status.pg.settings.altered;
+        }
+    }
+    for (size_t i = 0; i < HA_COUNT_OF(NAMES); i++) {
+        if ((alone >> i & 1) != 0) {
+            len += (size_t)snprintf(
+                names + len, sizeof names - len, "%s%s", len == 0 ? "" : ", ", NAMES[i]);
+        }
+    }
+    if (len != 0) {
+        warn(sink,
+             ABOUT(p->leader,
+                   .code = "alter_system",
+                   .to_do = "To give its values to all members, type: hactl settings adopt",
+                   .see = MANUAL_LINK("pending-restart")),
+             "ALTER SYSTEM has set %s there, but not on all standbys",
+             names);
+    }
+}
+
 /* Only the primary's own agent knows this. */
 static void
 warn_of_long_leases(const struct warning_sink *sink)
@@ -455,6 +492,7 @@ core_warnings(const struct warning_sink *sink)
             warn_of_server(sink, m);
         }
     }
+    warn_of_alter_system(sink);
     warn_of_long_leases(sink);
     warnings_of_membership(sink);
 }

@@ -46,6 +46,7 @@ enum effect_type {
     EFFECT_PG_CUT_STOP, /* end what is left of it after its shutdown checkpoint */
     EFFECT_PG_REPLAY,   /* how it replays as a standby */
     EFFECT_PG_READS,    /* how it serves reads as a standby */
+    EFFECT_PG_IMPOSED,  /* which of its settings ALTER SYSTEM on the primary decides */
     EFFECT_UPGRADE,     /* begin a job of a major upgrade, or end the one that runs */
     EFFECT_PG_SITE,     /* whether the other site is asked */
     EFFECT_PG_MILE,     /* begin a job of the last mile */
@@ -97,6 +98,7 @@ struct effect {
         struct sync_names pg_sync;
         struct pg_slots pg_slots;
         struct pg_reads_wish pg_reads;
+        uint8_t pg_imposed; /* as `altered` of struct pg_settings_facts */
         struct upgrade_order upgrade;
         struct site_wish pg_site;
         struct mile_job pg_mile;

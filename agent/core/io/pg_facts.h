@@ -116,12 +116,19 @@ enum pg_settings_fault {
 
 #define PG_FAULTY_MAX 40
 
+/* Of these a standby needs at least what its primary has. */
+/* clang-format off */
+#define PG_LEAST_NAMES {"max_connections", "max_worker_processes", "max_wal_senders", \
+                        "max_prepared_transactions", "max_locks_per_transaction"}
+/* clang-format on */
+
 /* Of a server that is up. Not said: all zero. Names are "a, b", or "a, ..." if there are more. */
 struct pg_settings_facts {
     uint64_t version; /* of the document whose settings it has read */
     bool is_read;     /* it has read all that the agent has written, and the rest here is current */
     bool only_lowers; /* all that is pending lowers settings that its primary must lower first */
     uint8_t fault;    /* enum pg_settings_fault */
+    uint8_t altered;  /* bit i = ALTER SYSTEM has set PG_LEAST_NAMES[i] */
     char faulty[PG_FAULTY_MAX];
     char pending[PG_PENDING_MAX]; /* these need a restart */
 };

@@ -94,3 +94,21 @@ settings_holder_step(struct core *core, struct effect_list *fx)
     (void)effect_pg(core, fx, PG_OP_STOP_FAST, NULL);
     return true;
 }
+
+/* While the primary restarts it says nothing of its settings, and its last word holds. */
+void
+settings_watch_primary(struct core *core, struct effect_list *fx)
+{
+    const struct peer_view *primary = core_peer(core, core->state.holder);
+    uint8_t imposed = core->settings.imposed;
+
+    if (core_is_holder(core)) {
+        imposed = 0;
+    } else if (primary != NULL && primary->status.pg.settings.is_read) {
+        imposed = primary->status.pg.settings.altered;
+    }
+    if (imposed != core->settings.imposed) {
+        core->settings.imposed = imposed;
+        effect_push(fx, EFFECT_PG_IMPOSED)->pg_imposed = imposed;
+    }
+}

@@ -12,4 +12,8 @@ bool settings_standby_step(struct core *core, struct effect_list *fx);
 
 bool settings_holder_step(struct core *core, struct effect_list *fx);
 
+/* No restart lowers a standby's setting that ALTER SYSTEM keeps high on the primary, so none is to
+ * be asked for. */
+void settings_watch_primary(struct core *core, struct effect_list *fx);
+
 #endif

@@ -247,6 +247,7 @@ struct site {
 struct settings {
     struct mono held_since;      /* its replay is paused for want of a setting; 0 = it is not */
     struct mono unapplied_since; /* a promotion waits for the rule of commits; 0 = none does */
+    uint8_t imposed;             /* as last told to PostgreSQL's layer */
 };
 
 struct slots {

@@ -35,24 +35,15 @@
 
 #define LOOK_AGAIN_MS 5000
 
-/* A primary needs only what its prepared transactions take. */
-static const struct {
-    const char *name;
-    bool is_of_primary;
-} SETTINGS[PG_LEAST_COUNT] = {
-    {"max_connections", false},
-    {"max_worker_processes", false},
-    {"max_wal_senders", false},
-    {"max_prepared_transactions", true},
-    {"max_locks_per_transaction", true},
-};
+static const char *const NAMES[PG_LEAST_COUNT] = PG_LEAST_NAMES;
+#define FIRST_OF_PRIMARY 3 /* a primary needs only what its prepared transactions take */
 
 size_t
 pg_least_index(const char *name)
 {
     size_t i = 0;
 
-    while (i < PG_LEAST_COUNT && strcmp(SETTINGS[i].name, name) != 0) {
+    while (i < PG_LEAST_COUNT && strcmp(NAMES[i], name) != 0) {
         i++;
     }
     return i;
@@ -70,16 +61,25 @@ describe(struct postgres *pg)
         (void)snprintf(pending, sizeof pending, "wal_level replica, configured minimal");
     }
     for (size_t i = 0; i < PG_LEAST_COUNT && pending[0] == '\0'; i++) {
-        if (l->raised[i] != 0) {
+        if (l->raised[i] != 0 && (l->explained >> i & 1) == 0) {
             (void)snprintf(pending,
                            sizeof pending,
                            "%s %u, configured %lld",
-                           SETTINGS[i].name,
+                           NAMES[i],
                            l->raised[i],
                            (long long)l->own[i]);
         }
     }
     pg_report_pending(pg, pending);
+}
+
+void
+pg_least_explain(struct postgres *pg, uint8_t explained)
+{
+    if (pg->least->explained != explained) {
+        pg->least->explained = explained;
+        describe(pg);
+    }
 }
 
 /* True when the next server differs from the one before. */
@@ -91,7 +91,7 @@ raise_all(struct postgres *pg)
 
     l->is_due = false;
     for (size_t i = 0; i < PG_LEAST_COUNT; i++) {
-        const bool is_asked = pg->op.type == PG_OP_START_STANDBY || SETTINGS[i].is_of_primary;
+        const bool is_asked = pg->op.type == PG_OP_START_STANDBY || i >= FIRST_OF_PRIMARY;
         const bool is_low = is_asked && l->own[i] >= 0 && l->own[i] < l->control[i];
         const uint32_t raised = is_low ? l->control[i] : 0;
 
@@ -100,7 +100,7 @@ raise_all(struct postgres *pg)
                    LOG_LEVEL_WARN,
                    "setting_raised",
                    "%s is %u here until the next restart: the data need it, %lld is configured",
-                   SETTINGS[i].name,
+                   NAMES[i],
                    raised,
                    (long long)l->own[i]);
         }
@@ -118,8 +118,7 @@ pg_least_args(const struct postgres *pg, char set[][PG_PATH_MAX + 64])
 
     for (size_t i = 0; i < PG_LEAST_COUNT; i++) {
         if (pg->least->raised[i] != 0) {
-            (void)snprintf(
-                set[n++], PG_PATH_MAX + 64, "%s=%u", SETTINGS[i].name, pg->least->raised[i]);
+            (void)snprintf(set[n++], PG_PATH_MAX + 64, "%s=%u", NAMES[i], pg->least->raised[i]);
         }
     }
     if (pg->least->is_minimal) {
@@ -154,7 +153,7 @@ ask_next(struct postgres *pg, struct err *err)
                                 pg->conf_files.config_option,
                                 pg->conf_files.data_option,
                                 "-C",
-                                at < PG_LEAST_COUNT ? SETTINGS[at].name : "wal_level",
+                                at < PG_LEAST_COUNT ? NAMES[at] : "wal_level",
                                 NULL};
 
     (void)snprintf(program, sizeof program, "%s/postgres", pg->paths.bin_dir);
@@ -206,6 +205,7 @@ pg_least_begin(struct postgres *pg)
     memset(l->raised, 0, sizeof l->raised);
     l->is_minimal = false;
     l->has_retried = false;
+    l->explained = 0;
     describe(pg);
     return l->is_due && pg->op.type == PG_OP_START_STANDBY;
 }
@@ -257,7 +257,7 @@ on_control_gone(void *data, int status)
                    LOG_LEVEL_WARN,
                    "replay_held",
                    "the replay has paused: %s is %u, the primary's is %u",
-                   SETTINGS[i].name,
+                   NAMES[i],
                    l->running[i],
                    l->control[i]);
             l->is_due = true;

@@ -23,6 +23,7 @@ struct pg_least {
     uint32_t running[PG_LEAST_COUNT]; /* of the running server */
     int64_t own[PG_LEAST_COUNT];      /* as configured; -1 = not known */
     uint32_t raised[PG_LEAST_COUNT];  /* for the command line; 0 = as configured */
+    uint8_t explained;                /* see pg_least_explain() */
     bool is_own_minimal;              /* wal_level, as configured */
     bool is_minimal;                  /* and so it is for the command line, too */
     bool is_due;                      /* one is too low: asked before the next start */
@@ -37,6 +38,10 @@ bool pg_least_begin(struct postgres *pg);
 int pg_least_ask(struct postgres *pg, pg_least_fn done, struct err *err) HA_MUST_CHECK;
 /* A start has failed: true when it goes on, with a closer look at the settings. */
 bool pg_least_ask_again(struct postgres *pg, pg_least_fn done);
+
+/* Bit i = the raised setting i is not to be reported: its value is configured by now, or the
+ * primary has a warning about it. */
+void pg_least_explain(struct postgres *pg, uint8_t explained);
 
 /* Fills in "name=value" for the command line, PG_LEAST_COUNT + 1 at most; returns how many. */
 size_t pg_least_args(const struct postgres *pg, char set[][PG_PATH_MAX + 64]);

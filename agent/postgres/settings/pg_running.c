@@ -36,6 +36,7 @@ struct pg_running {
     bool has_other_libraries;     /* the next start would load other ones */
     uint64_t generation;          /* of pg->declared, when the facts were made */
     bool is_following;            /* another site, when the facts were made */
+    uint8_t imposed;              /* by ALTER SYSTEM on the primary; outlasts the server */
     bool is_told;
     uint64_t unread_since_ms; /* 0 = the server has read what was written */
     bool is_unread_for_long;
@@ -132,6 +133,15 @@ has_other_libraries(const struct postgres *pg)
     return differs;
 }
 
+/* By ALTER SYSTEM on the primary. Where this server has such a value too, the operator may have
+ * lowered both. */
+static bool
+is_imposed(const struct pg_running *r, const char *name)
+{
+    return (r->imposed >> pg_least_index(name) & 1) != 0 &&
+           pg_user_conf_get(&r->altered, name) == NULL;
+}
+
 /* Of what is on its command line the server cannot know what the next start will have there. */
 static bool
 is_pending(const struct postgres *pg, const struct pulse_entry *s)
@@ -148,7 +158,8 @@ is_pending(const struct postgres *pg, const struct pulse_entry *s)
                (configured == NULL || pg_user_conf_is_off(configured));
     }
     if (least < PG_LEAST_COUNT && pg->least->raised[least] != 0) {
-        if (pg->running->is_following) { /* no restart here lowers the other site's value */
+        /* No restart here lowers the value of the other site, or of the primary. */
+        if (pg->running->is_following || is_imposed(pg->running, s->name)) {
             return configured != NULL && strtoul(configured, NULL, 0) > pg->least->raised[least];
         }
         return configured == NULL || strtoul(configured, NULL, 0) != pg->least->raised[least];
@@ -229,6 +240,26 @@ take_fault(const struct postgres *pg, struct pg_settings_facts *f)
 }
 
 static void
+take_least(struct postgres *pg, struct pg_settings_facts *f)
+{
+    static const char *const NAMES[PG_LEAST_COUNT] = PG_LEAST_NAMES;
+    uint8_t explained = 0;
+
+    for (size_t i = 0; i < PG_LEAST_COUNT; i++) {
+        const char *configured = configured_value(pg, NAMES[i]);
+
+        if (pg_user_conf_get(&pg->running->altered, NAMES[i]) != NULL) {
+            f->altered |= (uint8_t)(1U << i);
+        }
+        if (is_imposed(pg->running, NAMES[i]) ||
+            (configured != NULL && strtoul(configured, NULL, 0) == pg->least->raised[i])) {
+            explained |= (uint8_t)(1U << i);
+        }
+    }
+    pg_least_explain(pg, explained);
+}
+
+static void
 tell(struct postgres *pg)
 {
     struct pg_running *r = pg->running;
@@ -246,6 +277,7 @@ tell(struct postgres *pg)
             only_lowers = only_lowers && is_lowered(pg, &s);
         }
     }
+    take_least(pg, &f);
     f.only_lowers = only_lowers && f.pending[0] != '\0';
     take_fault(pg, &f);
     if (f.pending[0] != '\0' && strcmp(f.pending, pg->facts.settings.pending) != 0) {
@@ -302,6 +334,13 @@ pg_running_on_look(struct postgres *pg)
     if (pg_tls_take_retry(pg)) {
         pg_postmaster_reload(pg);
     }
+}
+
+void
+pg_running_set_imposed(struct postgres *pg, uint8_t imposed)
+{
+    pg->running->imposed = imposed;
+    pg->running->is_told = false;
 }
 
 /* --- for the operator --- */
@@ -422,11 +461,13 @@ void
 pg_running_start(struct postgres *pg)
 {
     struct pg_running *r = pg->running;
+    const uint8_t imposed = r->imposed;
     struct pg_settings_facts none;
 
     free(r->list);
     pg_user_conf_free(&r->altered);
     memset(r, 0, sizeof *r);
+    r->imposed = imposed;
     memset(&none, 0, sizeof none);
     report(pg, &none);
 }

@@ -11,6 +11,7 @@
 #define HA_POSTGRES_PG_RUNNING_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/err.h"
 
@@ -36,6 +37,9 @@ const char *pg_running_refusal(const struct postgres *pg);
 /* Removes each setting of ALTER SYSTEM whose value is the declared one. HA_EREFUSED when the server
  * is not up. */
 int pg_running_drop_adopted(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+
+/* See postgres_set_imposed(). */
+void pg_running_set_imposed(struct postgres *pg, uint8_t imposed);
 
 /* As a part: see pg_parts.h. pg_running_start() forgets the server before. */
 void pg_running_init(struct postgres *pg);

@@ -368,6 +368,23 @@ def alter_system_is_shown_and_adopted(run):
 
 
 @scenario
+def alter_system_on_the_primary_asks_for_adoption_and_for_no_vain_restart(run):
+    lab = run.cluster(nodes=2)
+    primary, standby = lab.wait_primary(), standbys(lab)[0]
+    primary.sql("ALTER SYSTEM SET max_connections = 150", "SELECT pg_reload_conf()")
+    wait_for("the restart to be pending", lambda: wait_read(lab)[primary.name])
+    lab.hactl("restart", "--pending", seconds=300)
+    wait_shown([primary, standby], "max_connections", "150")
+    check(not any(wait_read(lab).values()), "a restart is asked for that changes nothing")
+    wait_status(run, r"(?s)ALTER SYSTEM has set max_connections there.*hactl settings adopt")
+    lab.hactl("settings", "adopt", check=True)
+    wait_status(run, "ALTER SYSTEM|configured 100", is_there=False)
+    check(not any(wait_read(lab).values()), "the adopted value needs a restart")
+    lab.hactl("settings", "unset", "max_connections", check=True)
+    wait_for("both to need a restart for a lower value", lambda: all(wait_read(lab).values()))
+
+
+@scenario
 def the_file_is_read_again_and_the_document_outranks_it(run):
     """SIGHUP; a file that has become wrong changes nothing; a start has what is declared."""
     lab = run.cluster(nodes=1, start=False, env={

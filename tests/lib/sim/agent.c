@@ -173,6 +173,7 @@ run_effect(struct sim_node *n, const struct effect *e)
         break;
     case EFFECT_PG_SLOTS:
     case EFFECT_PG_READS:
+    case EFFECT_PG_IMPOSED:
     case EFFECT_PG_SITE:
     case EFFECT_LEASE_WAIT:
     case EFFECT_GUARANTEE:

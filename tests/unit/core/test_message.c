@@ -37,7 +37,7 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
 
 /* Where a message has grown since: the file of what is written today. */
 static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
-    [MESSAGE_STATUS] = "message_status_20",
+    [MESSAGE_STATUS] = "message_status_21",
     [MESSAGE_LEASE_REQUEST] = "message_lease_request_2",
 };
 
@@ -168,6 +168,7 @@ a_status(void)
     s.linked = 93;
     s.heir = 94;
     s.backup_sum = 95;
+    s.pg.settings.altered = 17;
     s.cannot_connect = s.was_unreachable = s.stands_back = true;
     s.is_scrubbing = s.is_damage_accepted = s.is_fresh_by_env = true;
     return s;
@@ -288,6 +289,7 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.cannot_connect = m.status.was_unreachable = m.status.stands_back = false;
             m.status.is_fresh_by_env = false;
             m.status.backup_sum = 0;
+            m.status.pg.settings.altered = 0;
             m.status.heard_reign = m.status.heard_lsn = 0;
             m.status.wal_digest = (struct wal_digest){0};
             m.status.unasked = m.status.unasked_lsn = m.status.answered_lsn = 0;
@@ -308,7 +310,7 @@ static void
 every_status_that_was_ever_written_is_read(void **state)
 {
     (void)state;
-    for (unsigned form = 2; form <= 19; form++) {
+    for (unsigned form = 2; form <= 20; form++) {
         struct message got;
         uint8_t bytes[MESSAGE_BYTES_MAX];
         char name[32];
