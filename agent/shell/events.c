@@ -199,6 +199,7 @@ on_fatal(void *data, const struct err *why)
     struct event stop = {.type = EVENT_STOP};
 
     log_write(LOG_LEVEL_ERROR, "raft_failed", "%s", why->text);
+    reports_say_last_words(data, why->text);
     if (why->code != HA_EVERSION) {
         agent_end(data, 1);
         return;

@@ -23,6 +23,7 @@ struct api_board {
     struct mono serving_since; /* of the present primary; 0 = none serves */
     /* The whole message of PostgreSQL's last operation, if that has failed. */
     char failure[2 * HA_ERR_TEXT_MAX];
+    char last_words[HA_ERR_TEXT_MAX]; /* why this agent ends, if a fault ends it */
 };
 
 #endif

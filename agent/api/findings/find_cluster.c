@@ -138,7 +138,13 @@ find_lost_members(const struct finder *f)
         if (m->is_fresh || m->is_unwatched || f->picture->core->state.cluster_id == 0) {
             continue;
         }
-        json_t *finding = finding_add(f, m->address, "%s does not answer", m->name);
+        const char *words = api_last_words(f->picture, m->address);
+        json_t *finding = finding_add(f,
+                                      m->address,
+                                      "%s does not answer%s%s",
+                                      m->name,
+                                      words[0] != 0 ? "; its agent has ended: " : "",
+                                      words);
 
         finding_advise(finding, "Check that machine, its agent and its network.", NULL);
         if (m->is_known && (m->status.is_stopping || m->status.is_leaving)) {

@@ -51,6 +51,29 @@ put_cause(json_t *o, const char *key, const struct picture *p, const char *text)
     }
 }
 
+const char *
+api_last_words(const struct picture *p, const char *address)
+{
+    const struct api_board *board = p->view == NULL ? NULL : p->view->board;
+
+    return board == NULL ? "" : get_text(json_object_get(board->reports, address), "last_words");
+}
+
+static void
+add_last_words(json_t *o, const struct picture *p, const struct advice *advice)
+{
+    for (size_t i = 0; i < advice->n_absent; i++) {
+        const char *words = api_last_words(p, advice->absent[i]);
+
+        if (words[0] != 0) {
+            json_t *why = json_sprintf(
+                "%s; the agent of %s has ended: %s", get_text(o, "why"), advice->absent[i], words);
+
+            (void)json_object_set_new(o, "why", why);
+        }
+    }
+}
+
 json_t *
 api_advice_json(const struct picture *p)
 {
@@ -80,6 +103,7 @@ api_advice_json(const struct picture *p)
     }
     put_text(o, "code", advice_problem_code(advice.problem));
     put_cause(o, "why", p, advice.why);
+    add_last_words(o, p, &advice);
     put_text_or_null(o, "risk", advice.risk);
     put_text(o, "do", sentence);
     put_text_or_null(o, "command", advice.command);

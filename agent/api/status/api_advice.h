@@ -13,6 +13,9 @@
 /* Null while there is nothing to advise. */
 json_t *api_advice_json(const struct picture *picture);
 
+/* The fault that has ended the agent of that silent member, if it could still say so; else "". */
+const char *api_last_words(const struct picture *picture, const char *address);
+
 /* The warnings without a title, and those with one. */
 json_t *api_drift_json(const struct picture *picture);
 json_t *api_alerts_json(const struct picture *picture);

@@ -232,6 +232,7 @@ send_report(struct agent *agent, const struct picture *p, const json_t *findings
     (void)json_object_set_new(report, "findings", findings_to_report(p, findings));
     (void)json_object_set_new(report, "receivers", json_deep_copy(r->board.receivers));
     put_text(report, "failure", r->board.failure);
+    put_text(report, "last_words", r->board.last_words);
     if (!is_forced && mono_sub(p->now, r->sent_at) < REPEAT_MS && json_equal(report, r->sent)) {
         json_decref(report);
         return;
@@ -322,6 +323,25 @@ reports_note_operation(struct agent *agent, int rc, const char *text)
     (void)text_copy(
         failure, sizeof agent->reports->board.failure, rc == HA_OK || text == NULL ? "" : text);
     text_make_printable(failure);
+}
+
+void
+reports_say_last_words(struct agent *agent, const char *text)
+{
+    char *words = agent->reports->board.last_words;
+
+    (void)text_copy(words, sizeof agent->reports->board.last_words, text);
+    text_make_printable(words);
+    if (agent->streams.view != NULL && !agent->is_ending && agent->core.state.cluster_id != 0) {
+        const struct api_view view = agent->streams.view(agent);
+        struct picture p;
+
+        picture_make(&p, &view);
+        json_t *findings = findings_json(&p);
+
+        send_report(agent, &p, findings, true);
+        json_decref(findings);
+    }
 }
 
 void

@@ -4,6 +4,7 @@ import signal
 import time
 
 from clusters import labs
+import disks
 from findingslab import (check_status, cluster, findings, green_agents, paste, wait_finding,
                          wait_healthy, wait_over)
 from harness import check, only_full, scenario
@@ -97,3 +98,25 @@ def a_gateway_that_vanishes_is_missed_but_not_one_that_is_replaced_or_stopped(ru
     wait_over(lab, "no_gateway")
     wait_expected(1)
     check(not findings(lab.primary(), "gateway_lost"), "a replaced gateway is missed")
+
+
+@only_full
+def the_cause_of_an_outage_comes_first_and_whole(run):
+    """First the server's own long message, and then a disk that ends its agent too."""
+    lab, _ = cluster(run, failover="declared", before=lambda lab: disks.Disk(lab.nodes[0]))
+    n1, missing = lab.nodes[0], "a_library_" + "with_a_long_name_" * 5 + "to_its_end"
+
+    def wait_first_line(pattern):
+        def said():
+            return lab.hactl("status").stdout.split("\n")[0]
+        labs.wait_for(f"the first line to say {pattern}", lambda: re.search(pattern, said()),
+                      every=0.5, saw=said)
+    conf = f"{n1.pgdata}/postgresql.conf"
+    n1.exec("sh", "-c", f"cp -p {conf} {conf}.good; echo \"include '{missing}'\" >>{conf}")
+    n1.sql("COPY (SELECT) TO PROGRAM 'kill -QUIT $(head -1 postmaster.pid)'", check=False)
+    wait_first_line(f"No primary.*{missing}")
+    n1.exec("mv", f"{conf}.good", conf)
+    wait_healthy(lab, 120)
+    n1.exec("mount", "-o", "remount,errors=remount-ro,abort", f"{n1.dir}/data", check=False)
+    lab.hactl("pause", "--timeout", "3")
+    wait_first_line("No primary.*(Read-only file system|Input/output error)")

@@ -8,7 +8,7 @@
 
 struct advice {
     char code[32]; /* of the problem: docs/reference/http-api.md; "" = there is none */
-    char why[640];
+    char why[1280];
     char cost[800]; /* "At risk ..." */
     char act[1280]; /* whole sentences, with commands that work as they stand */
 };
