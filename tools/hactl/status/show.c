@@ -326,7 +326,9 @@ show_cluster(struct context *c,
                 print_promises(c, best);
             }
             print(c, best);
-            print_findings(c, best, findings, first);
+            if (has_verdict) {
+                print_findings(c, best, findings, first);
+            }
             advice_print_dissent(&answers, best, draft_open(&d));
             draft_print(&d, c, best, c->out);
             site_print(&answers, best, draft_open(&d));
