@@ -558,15 +558,10 @@ static void
 print_findings(const json_t *picture, bool is_verbose, FILE *to)
 {
     static struct context c;
-    const json_t *finding;
-    size_t i;
 
     c.out = to;
     c.options.is_verbose = is_verbose;
-    json_array_foreach(json_object_get(picture, "findings"), i, finding)
-    {
-        findings_print_one(&c, picture, finding, true);
-    }
+    findings_print(&c, picture, json_object_get(picture, "findings"), NULL);
 }
 
 static void

@@ -110,21 +110,25 @@ findings_say_to_do(const json_t *finding)
     return text;
 }
 
-void
-findings_print_one(const struct context *c,
-                   const json_t *best,
-                   const json_t *finding,
-                   bool has_label)
+static void
+print_plain(const struct context *c, const json_t *best, const json_t *finding, char *take_text)
 {
-    char *to_do = findings_say_to_do(finding);
+    if (c->options.is_verbose) {
+        plain_print_times(take_text, c->out);
+    } else {
+        plain_print(picture_bool(finding, "is_quoting") ? NULL : best, take_text, c->out);
+    }
+    free(take_text);
+}
+
+static void
+print_line(const struct context *c, const json_t *best, const json_t *finding, const char *label)
+{
     char *text = NULL;
     size_t len = 0;
     FILE *to = MUST(open_memstream(&text, &len));
 
-    if (has_label && picture_text(finding, "label")[0] != 0) {
-        (void)fprintf(to, "%s: ", picture_text(finding, "label"));
-    }
-    (void)fputs(picture_word(finding, "text"), to);
+    (void)fprintf(to, "%s%s%s", label, label[0] != 0 ? ": " : "", picture_word(finding, "text"));
     if (picture_text(finding, "last_known")[0] != 0) {
         (void)fprintf(to, " (as of %s)", picture_text(finding, "last_known"));
     }
@@ -135,16 +139,66 @@ findings_print_one(const struct context *c,
         (void)fprintf(
             to, " (%s, since %s)", picture_word(finding, "code"), picture_text(finding, "since"));
     }
-    (void)fprintf(to, "\n%s%s%s", to_do[0] ? "  What to do: " : "", to_do, to_do[0] ? "\n" : "");
+    (void)fputc('\n', to);
+    REQUIRE(fclose(to) == 0, "there is memory");
+    print_plain(c, best, finding, text);
+}
+
+/* The lines below a finding; "" for NULL. To be freed. */
+static char *
+say_advice(const json_t *finding)
+{
+    char *to_do = findings_say_to_do(finding);
+    char *text = NULL;
+    size_t len = 0;
+    FILE *to = MUST(open_memstream(&text, &len));
+
+    if (to_do[0] != 0) {
+        (void)fprintf(to, "  What to do: %s\n", to_do);
+    }
     if (picture_text(finding, "see")[0] != 0) {
         (void)fprintf(to, MANUAL_SEE "%s\n", picture_text(finding, "see"));
     }
     REQUIRE(fclose(to) == 0, "there is memory");
-    if (c->options.is_verbose) {
-        plain_print_times(text, c->out);
-    } else {
-        plain_print(picture_bool(finding, "is_quoting") ? NULL : best, text, c->out);
-    }
-    free(text);
     free(to_do);
+    return text;
+}
+
+void
+findings_print_first(const struct context *c, const json_t *best, const json_t *finding)
+{
+    print_line(c, best, finding, c->has_color ? "\x1b[31;1mWrites fail\x1b[0m" : "Writes fail");
+    print_plain(c, best, finding, say_advice(finding));
+}
+
+void
+findings_print(const struct context *c,
+               const json_t *best,
+               const json_t *findings,
+               const json_t *first)
+{
+    json_t *shown = json_array();
+    json_t *finding;
+    size_t i;
+
+    json_array_foreach(findings, i, finding)
+    {
+        if (finding != first && strcmp(picture_text(finding, "severity"), "note") != 0 &&
+            !picture_bool(finding, "has_advice") && !picture_bool(finding, "is_unready")) {
+            (void)json_array_append(shown, finding);
+        }
+    }
+    json_array_foreach(shown, i, finding)
+    {
+        char *advice = say_advice(finding);
+        char *next = say_advice(json_array_get(shown, i + 1));
+
+        print_line(c, best, finding, picture_text(finding, "label"));
+        if (strcmp(advice, next) == 0) {
+            advice[0] = 0;
+        }
+        print_plain(c, best, finding, advice);
+        free(next);
+    }
+    json_decref(shown);
 }

@@ -13,10 +13,14 @@ json_t *findings_gather(const struct answers *answers, const json_t *best);
 /* What to do in one text, with the command; "" if the finding's own line says it. To be freed. */
 char *findings_say_to_do(const json_t *finding);
 
-/* The line, what to do, and the link. */
-void findings_print_one(const struct context *c,
-                        const json_t *best,
-                        const json_t *finding,
-                        bool has_label);
+/* The finding that stops writes, as the first line of the status. */
+void findings_print_first(const struct context *c, const json_t *best, const json_t *finding);
+
+/* Those that the lines above the table do not say, without the notes. Neighbours that need the same
+ * get one piece of advice. `first` may be NULL. */
+void findings_print(const struct context *c,
+                    const json_t *best,
+                    const json_t *findings,
+                    const json_t *first);
 
 #endif

@@ -229,8 +229,7 @@ print_writes(const struct context *c, const json_t *best, const json_t *finding)
     if (picture_text(best, "verdict.line")[0] != 0) {
         plain_printf(best, c->out, "%s\n", picture_text(best, "verdict.line"));
     } else if (finding != NULL && !picture_bool(finding, "has_advice")) {
-        (void)fputs(c->has_color ? "\x1b[31;1mWrites fail\x1b[0m: " : "Writes fail: ", c->out);
-        findings_print_one(c, best, finding, false);
+        findings_print_first(c, best, finding);
     }
 }
 
@@ -244,23 +243,6 @@ print_promises(const struct context *c, const json_t *best)
     for (size_t i = 0; i < HA_COUNT_OF(LINES); i++) {
         if (picture_text(best, LINES[i][1])[0] != 0) {
             (void)fprintf(c->out, "%s: %s\n", LINES[i][0], picture_text(best, LINES[i][1]));
-        }
-    }
-}
-
-/* Notes, and what the lines above the table say, are left out. */
-static void
-print_findings(const struct context *c,
-               const json_t *best,
-               const json_t *findings,
-               const json_t *first)
-{
-    for (size_t i = 0; i < json_array_size(findings); i++) {
-        const json_t *f = json_array_get(findings, i);
-
-        if (f != first && strcmp(picture_text(f, "severity"), "note") != 0 &&
-            !picture_bool(f, "has_advice") && !picture_bool(f, "is_unready")) {
-            findings_print_one(c, best, f, true);
         }
     }
 }
@@ -327,7 +309,7 @@ show_cluster(struct context *c,
             }
             print(c, best);
             if (has_verdict) {
-                print_findings(c, best, findings, first);
+                findings_print(c, best, findings, first);
             }
             advice_print_dissent(&answers, best, draft_open(&d));
             draft_print(&d, c, best, c->out);
