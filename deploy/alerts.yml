@@ -16,7 +16,7 @@ groups:
           description: "Under HA_FAILOVER=declared another primary must be declared. hactl leader says why, and what to type."
 
       - alert: HawserWritesFail
-        expr: max by (scope, code) (hawser_finding{code=~"writes_refused|clients_rejected|no_gateway", muted="0"})
+        expr: max by (scope, code) (hawser_finding{code=~"writes_refused|clients_rejected|no_inodes|no_gateway", muted="0"})
         for: 30s
         labels: {severity: critical}
         annotations:

@@ -37,6 +37,17 @@ add_problem(const struct finder *f, const char *label, const char *problem, uint
 }
 
 void
+find_no_inodes(const struct finder *f)
+{
+    if (f->picture->is_leader && f->picture->core->health.host.has_no_inodes) {
+        finding_advise(
+            finding_add(f, address_of(f), "the disk of %s has no inodes left", name_of(f)),
+            "Remove small files outside PGDATA from that disk; `du --inodes -x` finds them.",
+            NULL);
+    }
+}
+
+void
 find_refused_access(const struct finder *f)
 {
     add_problem(f, "Access", f->picture->view->declared.access_problem, RULE_ACCESS_REFUSED);

@@ -104,6 +104,13 @@ find_has_rule_of(const struct finder *f, const struct picture_member *m)
 }
 
 void
+by_warning(const struct finder *f)
+{
+    (void)f;
+}
+
+/* The members whose rule asks for attention, and is in no finding yet. */
+void
 find_rules(const struct finder *f)
 {
     const struct picture *p = f->picture;

@@ -11,12 +11,13 @@
 
 #define NEVER FINDING_NEVER
 #define RULES(...) .rules = {__VA_ARGS__}
-#define FINDING(code_, severity_, after_, topic_, entry_, ...)                                     \
+#define FINDING(code_, severity_, after_, topic_, entry_, function_, ...)                          \
     {.code = (code_),                                                                              \
      .severity = SEVERITY_##severity_,                                                             \
      .tell_after_s = (after_),                                                                     \
      .topic = (topic_),                                                                            \
      .see = MANUAL_LINK(entry_),                                                                   \
+     .find = (function_),                                                                          \
      .risk = __VA_ARGS__},
 
 static const struct finding_kind KINDS[] = {
@@ -56,8 +57,7 @@ find_all(const struct picture *p)
     core_readiness(p->core, &readiness);
     find_warnings(&f);
     for (f.kind = KINDS; f.kind < KINDS + HA_COUNT_OF(KINDS); f.kind++) {
-        if (f.kind->find != NULL &&
-            (f.kind->scope != SCOPE_RAFT_LEADER || p->core->raft.is_ready)) {
+        if (f.kind->scope != SCOPE_RAFT_LEADER || p->core->raft.is_ready) {
             f.kind->find(&f);
         }
     }

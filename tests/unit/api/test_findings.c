@@ -83,6 +83,17 @@ the_verdict_follows_from_the_findings(void **state)
 }
 
 static void
+a_primary_without_inodes_takes_no_writes(void **state)
+{
+    (void)state;
+    core.health.host.has_no_inodes = true;
+    assert_string_equal(look(), "Healthy:");
+    scene_healthy(&core, 0);
+    core.health.host.has_no_inodes = true;
+    assert_string_equal(look(), "Writes fail: no_inodes");
+}
+
+static void
 no_rule_that_asks_for_attention_is_green(void **state)
 {
     (void)state;
@@ -169,6 +180,7 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(the_verdict_follows_from_the_findings, set_up),
+        cmocka_unit_test_setup(a_primary_without_inodes_takes_no_writes, set_up),
         cmocka_unit_test_setup(no_rule_that_asks_for_attention_is_green, set_up),
         cmocka_unit_test_setup(what_a_member_has_reported_is_shared_and_outlasts_it, set_up),
         cmocka_unit_test_setup(a_gateway_is_expected_until_it_leaves_or_is_replaced, set_up),
