@@ -15,6 +15,7 @@
 #define SILENCE_MS 4000       /* four beats of a stream */
 #define AGAIN_MS 250          /* between two polls, and before a call that failed is repeated */
 #define STREAM_AGAIN_MS 10000 /* before an agent that had no stream to give is asked for one */
+#define PROBE_LEVEL 8         /* an earlier agent would audit each word as a refused request */
 #define TROUBLE_SAID_MS 60000
 #define NAME_CHARS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-"
 
@@ -363,7 +364,8 @@ hapool_agents_tell(struct hapool_agents *agents, json_t *take_word)
 {
     const struct call_request request = {.target = "/hawser/probe", .is_followed = true};
 
-    if (agents->believed == NULL) {
+    if (agents->believed == NULL ||
+        int_of(json_object_get(agents->believed->picture, "level"), "common") < PROBE_LEVEL) {
         json_decref(take_word);
         return NULL;
     }

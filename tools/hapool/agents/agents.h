@@ -48,7 +48,8 @@ void hapool_agents_say_drained(struct hapool_agents *agents,
 struct call *
 hapool_agents_post(struct hapool_agents *agents, const char *target, json_t *take_body);
 
-/* POST /hawser/probe, with this gateway's name added. NULL while no agent is believed. */
+/* POST /hawser/probe, with this gateway's name added. NULL while no agent that knows the route is
+ * believed. */
 struct call *hapool_agents_tell(struct hapool_agents *agents, json_t *take_word);
 
 /* As hapool_agents_post() without a body. */
