@@ -68,25 +68,36 @@ entry_named(struct gateway_roll *roll, const char *name)
 
 /* Swarm's new task has another name, so only the times tell that it replaces an old one: the old
  * one was last heard before the new one began. A machine's own earlier run is replaced first. */
-static void
-replace_one(struct gateway_roll *roll, struct gateway_entry *newer, struct mono now)
+static const struct gateway_entry *
+find_replaced(const struct gateway_roll *roll, const struct gateway_entry *newer, struct mono now)
 {
     const struct gateway_entry *found = NULL;
 
-    for (const struct gateway_entry *g = roll->at; g < roll->at + roll->n; g++) {
-        const bool is_same_host = strcmp(g->host, newer->host) == 0;
+    for (const struct gateway_entry *g = roll->at; g < newer; g++) {
+        const bool is_replaced =
+            g->has_left || (g->kind == newer->kind && !mono_before(newer->first_at, g->heard_at) &&
+                            gateway_roll_has_vanished(g, now));
 
-        if (g != newer &&
-            (g->has_left ||
-             (g->kind == newer->kind && !newer->has_replaced &&
-              !mono_before(newer->first_at, g->heard_at) && gateway_roll_has_vanished(g, now))) &&
-            (found == NULL || is_same_host)) {
+        if (is_replaced && (found == NULL || strcmp(g->host, newer->host) == 0)) {
             found = g;
         }
     }
-    if (found != NULL) {
-        newer->has_replaced = true;
-        take_out(roll, (size_t)(found - roll->at));
+    return found;
+}
+
+/* The entries are in the order of their first words. One that has vanished itself still takes the
+ * place of its predecessor, or each turn of a crash loop would leave one more to be missed. */
+static void
+take_out_replaced(struct gateway_roll *roll, struct mono now)
+{
+    for (size_t i = 0; i < roll->n; i++) {
+        const struct gateway_entry *old =
+            roll->at[i].has_replaced ? NULL : find_replaced(roll, &roll->at[i], now);
+
+        if (old != NULL) {
+            roll->at[i--].has_replaced = true;
+            take_out(roll, (size_t)(old - roll->at));
+        }
     }
 }
 
@@ -124,11 +135,10 @@ gateway_roll_hear(struct gateway_roll *roll, const json_t *word, struct mono now
         said.good_at = said.why[0] == 0 ? now : g->good_at;
     }
     *g = said;
-    if (!said.has_left) {
-        replace_one(roll, g, now);
-    } else if (roll->n > 1) {
+    if (said.has_left && roll->n > 1) {
         take_out(roll, (size_t)(g - roll->at));
     }
+    take_out_replaced(roll, now);
     roll->version++;
     return true;
 }
@@ -145,6 +155,27 @@ gateway_roll_forget(struct gateway_roll *roll, struct mono now)
     }
     roll->version++;
     return n_before - roll->n;
+}
+
+bool
+gateway_roll_take_unprobed(struct gateway_roll *roll, size_t n_serving, struct mono seen_at)
+{
+    const struct gateway_entry *vanished = NULL;
+    size_t n_heard = 0;
+
+    for (const struct gateway_entry *g = roll->at; g < roll->at + roll->n; g++) {
+        if (g->kind == GATEWAY_KIND_PGPOOL && mono_sub(seen_at, g->heard_at) >= GATEWAY_FAILS_MS) {
+            vanished = g;
+        } else {
+            n_heard += g->kind == GATEWAY_KIND_PGPOOL;
+        }
+    }
+    if (vanished == NULL || n_serving <= n_heard) {
+        return false;
+    }
+    take_out(roll, (size_t)(vanished - roll->at));
+    roll->version++;
+    return true;
 }
 
 enum gateway_way

@@ -280,6 +280,23 @@ keep_times(struct agent_reports *r, const struct picture *p, const json_t *findi
     }
 }
 
+static bool
+follow_pcp(struct gateway_roll *roll, const struct core *core)
+{
+    struct mono seen_at = core->now;
+    size_t n = 0;
+
+    for (uint32_t i = 0; i < core->gateways.n && core->raft.is_ready; i++) {
+        const struct gateway_view *g = &core->gateways.at[i];
+
+        if (gateway_is_serving(&core->gateways, g)) {
+            seen_at = mono_before(g->seen_at, seen_at) ? g->seen_at : seen_at;
+            n++;
+        }
+    }
+    return gateway_roll_take_unprobed(roll, n, seen_at);
+}
+
 static void
 run_round(struct agent *agent, bool is_forced)
 {
@@ -295,6 +312,7 @@ run_round(struct agent *agent, bool is_forced)
     }
     r->serving_reign = reign;
     r->round_at = agent->core.now;
+    is_forced |= follow_pcp(&r->board.gateways, p.core);
     json_t *findings = findings_json(&p);
 
     keep_times(r, &p, findings);

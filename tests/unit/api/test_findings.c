@@ -175,6 +175,23 @@ a_gateway_is_expected_until_it_leaves_or_is_replaced(void **state)
     assert_int_equal(gateway_roll_forget(&board.gateways, core.now), 0);
 }
 
+static void
+a_crash_loop_or_an_earlier_release_leaves_no_gateway_to_be_missed(void **state)
+{
+    (void)state;
+    hear("a", 50, "", false);
+    hear("b", 48, "", false);
+    hear("c", 46, "", false);
+    hear("d", 44, "", false);
+    hear("d", 0, "", false);
+    assert_string_equal(look(), "Healthy:");
+    assert_int_equal(board.gateways.n, 1);
+    board.gateways.at[0].kind = GATEWAY_KIND_PGPOOL;
+    assert_false(gateway_roll_take_unprobed(&board.gateways, 1, mono_add(core.now, 14000)));
+    assert_false(gateway_roll_take_unprobed(&board.gateways, 0, mono_add(core.now, 15000)));
+    assert_true(gateway_roll_take_unprobed(&board.gateways, 1, mono_add(core.now, 15000)));
+}
+
 int
 main(void)
 {
@@ -184,6 +201,8 @@ main(void)
         cmocka_unit_test_setup(no_rule_that_asks_for_attention_is_green, set_up),
         cmocka_unit_test_setup(what_a_member_has_reported_is_shared_and_outlasts_it, set_up),
         cmocka_unit_test_setup(a_gateway_is_expected_until_it_leaves_or_is_replaced, set_up),
+        cmocka_unit_test_setup(a_crash_loop_or_an_earlier_release_leaves_no_gateway_to_be_missed,
+                               set_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
