@@ -545,7 +545,7 @@ def the_status_says_when_one_gateway_serves_or_none(_run, lab):
         check(text in lab.hactl("doctor").stdout, "the doctor does not say it")
         check(metric(lab, "hawser_gateways_serving") == serving, "the metric differs")
     labs.wait_for("both to serve", lambda: metric(lab, "hawser_gateways_serving") == 2, 60, 0.3)
-    labs.wait_for("two to be enough", lambda: "Pgpool-II" not in lab.hactl("status").stdout)
+    labs.wait_for("two to be enough", lambda: "Pgpool-II serves" not in lab.hactl("status").stdout)
     lab.gateways[0].stop_agent()
     wait_told("Only one Pgpool-II serves", 1)
     lab.gateways[1].stop_agent()
