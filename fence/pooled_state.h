@@ -22,9 +22,14 @@
     "default_transaction_isolation", "default_transaction_read_only",                              \
         "default_transaction_deferrable", "search_path", "role"
 
-/* The parameters for what a client was told about its prepared statements; a number follows. */
-#define POOLED_DESCRIBED "described_"
-#define POOLED_DESCRIBED_PARTS 34
+/* The parameters for what a client was told about its prepared statements; two digits at most
+ * follow. The name is short because the whole message must stay within POOLED_MESSAGE_MAX. */
+#define POOLED_DESCRIBED "t"
+#define POOLED_DESCRIBED_PARTS 85
+
+/* PgBouncer reads a ParameterStatus only as a whole, and moves no more than 64 bytes from the end
+ * of its buffer to the start (SBUF_SMALL_PKT). A longer message that lies there stalls for good. */
+#define POOLED_MESSAGE_MAX 65
 
 /* PgBouncer silently leaves out a value that needs more than 128 bytes as a literal. */
 #define POOLED_VALUE_MAX 120

@@ -24,7 +24,8 @@
 #define DIGEST_LEN 3
 #define ENTRY_LEN (NUMBER_LEN + 2 * DIGEST_LEN)
 #define NOT_TOLD "..." /* the digest of parameters that the client has not asked for */
-#define PART_LEN (POOLED_VALUE_MAX / ENTRY_LEN * ENTRY_LEN)
+#define FRAME_LEN (1 + 4 + (int)sizeof(POOLED_PREFIX POOLED_DESCRIBED "99") + 1)
+#define PART_LEN ((POOLED_MESSAGE_MAX - FRAME_LEN) / ENTRY_LEN * ENTRY_LEN)
 #define N_ENTRIES (POOLED_DESCRIBED_PARTS * PART_LEN / ENTRY_LEN)
 #define N_KEPT 256 /* as many statements as JDBC caches */
 

@@ -62,11 +62,12 @@ put_ready(const char *status, size_t len)
 {
     const bool is_idle = status[0] == 'I';
 
-    if (is_idle && pooling == POOLING_IS_TRACKED) {
-        described_report(put_parameter);
-    }
+    /* A setting may exceed POOLED_MESSAGE_MAX, so the descriptions must not push it far back. */
     if (is_idle) {
         kept_settings_report(pooling == POOLING_IS_TRACKED ? put_parameter : NULL);
+    }
+    if (is_idle && pooling == POOLING_IS_TRACKED) {
+        described_report(put_parameter);
     }
     const int rc = core->putmessage('Z', status, len);
 

@@ -245,6 +245,16 @@ def a_migration_costs_no_error_where_the_client_cannot_be_misled(_run, lab):
         check_stale(session, "price", 1)
 
 
+@sharing
+def an_answer_that_fills_pgbouncers_buffer_arrives(_run, lab):
+    """The parameters behind the rows lie across the end of pkt_buf for one of these sizes."""
+    with session_at(lab.bouncers[0]) as session:
+        for size in range(3800, 4100, 5):
+            answer = said(session, close("S", "s"), parse(f"SELECT repeat('x', {size})", "s"),
+                          prepared("s"), SYNC)
+            check(answer == "SELECT 1 I", (size, answer))
+
+
 def check_stale_at_once(lab):
     with session_at(lab.bouncers[0]) as session:
         prepare(session, "s", "SELECT 1")
@@ -258,7 +268,7 @@ def a_startup_packet_cannot_steer_the_look_up_of_passwords(_run, lab):
             "hawser_gateway.role": "=tenant"}) as session:
         check(session.value("SELECT current_user") == "tenant", "the parameter is dropped")
     check("denied" not in lab.bouncers[0].log_text(), "the look-up has taken the parameter")
-    for name in "described_0", "role":
+    for name in "t0", "role":
         with contextlib.suppress(Broken), session_at(lab.bouncers[0], **{
                 f"hawser_gateway.{name}": "=%f"}) as session:
             check(False, f"{name}: {session.value('SELECT 1')}")
