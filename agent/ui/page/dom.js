@@ -64,7 +64,7 @@ export function prose(text) {
 }
 
 // A sentence of the agent may begin with a node's name, which must keep its case.
-const OPENINGS = /^(a|an|the|there|no|not|ready|acknowledged|nobody|without|commits|writes|replication|waiting|asynchronous)[ :]/;
+const OPENINGS = /^(a|after|an|the|there|no|none|not|ready|acknowledged|nobody|without|commits|writes|replication|waiting|asynchronous)[ :,]/;
 
 export function capital(text) {
     return OPENINGS.test(text) ? text[0].toUpperCase() + text.slice(1) : text;
