@@ -62,7 +62,7 @@ def compose_forms_a_cluster_that_fails_over_and_keeps_its_data(machine, _note):
     up, status = lines_of("Start")[0].splitlines()
     machine.shell(up)
     machine.wait_ready()
-    check(machine.shell(status).stdout.startswith("Ready"), "the status is not ready")
+    check("Ready for a failover" in machine.shell(status).stdout, "the status is not ready")
     check_as_confined_as_the_stack(machine)
 
     export, write = lines_of("Connect")[0].splitlines()
