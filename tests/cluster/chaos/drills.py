@@ -105,7 +105,8 @@ class Drills(trial.Trial):
         status = self.hactl("status")
         named = re.search(r"hactl (resume|(?:switchover|accept) [\w.]+|settings set \w+=\w+)",
                           status)
-        if not named or "goes on by itself" in status or "for a failover" in status.split("\n")[0]:
+        head = " ".join(status.split("\n")[:2])
+        if not named or "goes on by itself" in status or "for a failover" in head:
             return
         verb, *words = named[1].split()
         if verb == "accept":

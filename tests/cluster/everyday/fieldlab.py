@@ -165,6 +165,8 @@ def type_command(case):
     """Exactly what the head of `hactl status` says, until it is accepted."""
     def command():
         lines = case.lab.hactl("status").stdout.split("\n")
+        if lines[0].startswith(("Writes work", "Writes are not confirmed")):
+            del lines[0]
         line = lines[2 if lines[0].startswith(("No primary", "Writes fail")) else 0]
         found = re.search(r"\btype: (hactl (?!explain).+?)([,;] |$)", line, re.IGNORECASE)
         return found and found[1]
