@@ -131,6 +131,7 @@ def the_table_has_every_variable_and_every_one_is_used():
         found = names(read(path), r"\$\{?([A-Z][A-Z0-9_]*)")
         (of_files if path.endswith(".yml") else of_scripts).update(found)
     of_scripts |= names(read("deploy/configs.sh"), r"(\w+_FILE) \S+ 04")
+    of_scripts |= names(read("deploy/extras.sh"), r"find_named_secret ([A-Z]\w+)")
     of_scripts |= names(read("tools/hadeploy/members.c"), r'get\("(\w+)"')
     if len(of_gateways) < 8 or len(of_files) < 50:
         yield f"only {len(of_gateways)} and {len(of_files)} variables were found"
