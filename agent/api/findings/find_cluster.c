@@ -21,7 +21,7 @@
 #define FAILOVER_SHOWN_MS 600000
 
 #define EACH_MEMBER(m, p)                                                                          \
-    for (const struct picture_member *m = (p)->members; m < (p)->members + (p)->n; m++)
+    for (const struct picture_member *(m) = (p)->members; (m) < (p)->members + (p)->n; (m)++)
 
 static const struct picture_member *
 head_of(const struct picture *p)

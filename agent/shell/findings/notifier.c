@@ -277,7 +277,7 @@ follow(struct sender *s, struct round *round)
     json_t *news = may_send ? news_for(s, round) : NULL;
 
     if (news == NULL || s->due_since.ms == 0) {
-        s->due_since = news == NULL ? (struct mono){0} : p->now;
+        s->due_since.ms = news == NULL ? 0 : p->now.ms;
     }
     if (news != NULL && mono_sub(p->now, p->core->started_at) >= SETTLE_MS &&
         mono_reached(p->now, s->retry_at) &&

@@ -308,7 +308,7 @@ run_round(struct agent *agent, bool is_forced)
     const uint64_t reign = p.leader == NULL || p.leader->status.is_closed ? 0 : p.core->state.reign;
 
     if (reign != r->serving_reign) {
-        r->board.serving_since = reign == 0 ? (struct mono){0} : p.now;
+        r->board.serving_since.ms = reign == 0 ? 0 : p.now.ms;
     }
     r->serving_reign = reign;
     r->round_at = agent->core.now;
@@ -400,7 +400,7 @@ reports_on_probe(struct agent *agent,
 }
 
 static void
-mute(struct api_board *board, const json_t *body, struct api_answer *answer)
+set_mute(struct api_board *board, const json_t *body, struct api_answer *answer)
 {
     const char *code = get_text(body, "mute");
     const int64_t seconds = get_int(body, "seconds");
@@ -432,7 +432,7 @@ reports_on_request(struct agent *agent,
     struct api_answer answer = {0};
 
     if (json_object_get(body, "mute") != NULL) {
-        mute(&r->board, body, &answer);
+        set_mute(&r->board, body, &answer);
     } else if (json_is_true(json_object_get(body, "forget_gateways"))) {
         const size_t n = gateway_roll_forget(&r->board.gateways, clock_mono());
 
