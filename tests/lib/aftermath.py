@@ -163,15 +163,16 @@ def check_cluster(lab, seconds=SECONDS):
         inspection.judge(seconds)
 
 
-def check_all(place):
+def check_all(place, suite):
     """Each cluster that runs in this process, whoever has made it."""
     for lab in list(LABS):
         if any(n.init for n in lab.databases):
-            green.check_not_green_in_vain(lab)
+            view = green.LabView(lab)
+            green.check_not_green_in_vain(view)
             try:
                 check_cluster(lab)
             except (NoVerdict, OSError, json.JSONDecodeError) as why:
                 place.note(f"S5 is not judged: {why}")
                 continue
-            if len(green.statuses(lab)) == len(lab.nodes):
-                green.check_no_denial(lab)
+            if len(view.pages()) == len(lab.nodes):
+                green.check_nothing_critical(view, suite)

@@ -1,7 +1,7 @@
 """The outside judge of green: what a plain client meets, against what the agents say.
 
 While the client has failed for JUDGE_S, no agent may be green. While it writes to a whole cluster,
-no agent may have a critical finding that denies this.
+no agent may have a critical finding.
 """
 import re
 
@@ -11,11 +11,27 @@ from waiting import NoAnswer
 JUDGE_S = 10
 WRITE = "CREATE TEMPORARY TABLE hawser_green () ON COMMIT DROP"
 # The scenario has locked this very client out, which says nothing about the applications.
-NOT_ADMITTED = re.compile(r"password|authentication|pg_hba|pool_hba|certificate|SSL|"
-                          r"too many clients|does not exist|not permitted to log in")
-# What a client cannot see, such as a damaged page, may be critical although it writes.
-DENIALS = {"no_majority", "no_primary", "primary_sick", "commits_wait", "no_gateway",
-           "member_lost", "does_not_start"}
+NOT_ADMITTED = re.compile(r"password|authentication|pg_hba|pool_hba|certificate|SSL required|"
+                          r"does not support SSL|too many clients|not permitted to log in|"
+                          r'(role|database) "[^"]*" does not exist')
+# Harm that a client cannot see, and the suites whose scenarios do that harm and may leave it.
+LEFT_BY = {
+    "collation_differs": "everyday findings gateway images site swarm",
+    "state_lost": "findings integration",
+    "other_cluster": "gateway integration old-releases security settings site",
+    "state_disk_low": "everyday findings integration",
+    "slots_fill_disk": "findings rejoin",
+    "xid_wraparound": "api findings integration rejoin",
+    "multixact_wraparound": "api findings integration rejoin",
+    "data_damaged": "backup findings gateway integration rejoin",
+    "wal_lost": "findings rejoin",
+    "backup_overdue": "backup findings old-releases site",
+    "archiver_fails": "api backup events everyday findings major-upgrade old-releases rejoin "
+                      "settings site",
+    "archive_hole": "backup findings site",
+    "both_sites_write": "findings site",
+    "certificate_problem": "api events findings gateway security",
+}
 
 
 def is_green(status):
@@ -25,68 +41,86 @@ def is_green(status):
                                                and verdict["writes"] != "elsewhere")
 
 
+def is_metric_green(metrics):
+    return bool(re.search(r"^hawser_writes_work\S* 1$", metrics, re.M))
+
+
 def critical(status):
     return {f["code"] for f in status.get("findings", ()) if f["severity"] == "critical"}
 
 
-def statuses(lab):
-    running = [n for n in lab.nodes if n.init and n.agent and n.agent.alive()]
-    return {n: status for n in running if (status := n.status(check=False))}
+class LabView:
+    """A lab of namespaces from outside. The suites on Docker have views with the same methods."""
 
+    def __init__(self, lab):
+        self.lab = lab
 
-def green_agents(lab):
-    return [n.name for n, status in statuses(lab).items() if is_green(status)
-            or re.search(r"^hawser_writes_work\S* 1$", n.http("/metrics")[1], re.M)]
+    def pages(self):
+        """By the name of each agent that answers, its status and its metrics."""
+        running = [n for n in self.lab.nodes if n.init and n.agent and n.agent.alive()]
+        return {n.name: (status, n.http("/metrics")[1]) for n in running
+                if (status := n.status(check=False))}
 
+    def attempts(self):
+        """For each way that applications use, what its addresses answer to a write, up to the
+        first that takes it: the error, or ""."""
+        kinds = ([g for g in getattr(self.lab, kind, ()) if g.has_served]
+                 for kind in ("gateways", "bouncers"))
+        return [until_written(map(self.attempt, nodes))
+                for nodes in [kind for kind in kinds if kind] or [self.lab.databases]]
 
-def ways(lab):
-    """The lists of addresses that applications use: of each kind of gateway, or the servers."""
-    kinds = ([g for g in getattr(lab, kind, ()) if g.has_served]
-             for kind in ("gateways", "bouncers"))
-    return [kind for kind in kinds if kind] or [lab.databases]
-
-
-def failure(nodes):
-    """Why the client can write at none of them; None if it can, or is not admitted."""
-    said = []
-    for n in nodes:
-        if not (n.init and n.init.alive()):
-            said.append(f"{n.name} is off")
-            continue
+    @staticmethod
+    def attempt(node):
+        if not (node.init and node.init.alive()):
+            return f"{node.name} is off"
         try:
-            n.sql(WRITE, seconds=3)
-            return None
+            node.sql(WRITE, seconds=3)
         except LabError as e:
-            if NOT_ADMITTED.search(str(e)):
-                return None
-            said.append(str(e))
-    return "; ".join(said)
+            return str(e)
+        return ""
 
 
-def check_not_green_in_vain(lab):
+def until_written(errors):
+    said = []
+    for error in errors:
+        said.append(error)
+        if not error:
+            break
+    return said
+
+
+def green_agents(view):
+    return [name for name, (status, metrics) in view.pages().items()
+            if is_green(status) or is_metric_green(metrics)]
+
+
+def check_not_green_in_vain(view):
     def is_truthful():
-        names = green_agents(lab)
-        faults = names and list(filter(None, map(failure, ways(lab))))
+        names = green_agents(view)
+        faults = names and [errors for errors in view.attempts()
+                            if all(errors) and not any(map(NOT_ADMITTED.search, errors))]
         if faults:
             raise NoAnswer(f"{', '.join(names)} are green, but: {faults}")
         return True
     wait_for("no agent to be green while a client fails", is_truthful, JUDGE_S, every=0.5)
 
 
-def check_no_denial(lab):
+def check_nothing_critical(view, suite):
     """For a cluster in which one primary serves, and all others follow it."""
-    def denials():
-        return {n.name: found for n, status in statuses(lab).items()
-                if (found := critical(status) & DENIALS)}
-    wait_for("no critical finding to deny what the client sees",
-             lambda: not denials() or any(map(failure, ways(lab))), 3 * JUDGE_S, every=0.5,
-             saw=denials)
+    left = {code for code, suites in LEFT_BY.items() if suite in suites.split()}
+
+    def alarms():
+        return {name: found for name, (status, _) in view.pages().items()
+                if (found := critical(status) - left)}
+    wait_for("no critical finding while the client writes",
+             lambda: not alarms() or any(map(all, view.attempts())), 3 * JUDGE_S, every=0.5,
+             saw=alarms)
 
 
 def green_in_vain(pages, acks_ns):
-    """Of a history. `pages` has (asked_ns, answered_ns, name, status), and `acks_ns` the moments
-    at which the client's writes were acknowledged; the first one comes before all pages."""
-    for asked_ns, answered_ns, name, status in pages:
+    """Of a history. `pages` has (asked_ns, answered_ns, name, whether green), and `acks_ns` the
+    moments at which the client's writes were acknowledged; the first one comes before all pages."""
+    for asked_ns, answered_ns, name, was_green in pages:
         last_ns = max(ns for ns in acks_ns if ns <= answered_ns)
-        if is_green(status) and asked_ns - last_ns > JUDGE_S * 1e9:
+        if was_green and asked_ns - last_ns > JUDGE_S * 1e9:
             yield f"{name} is green {(asked_ns - last_ns) / 1e9:.1f} s after the last write"

@@ -25,7 +25,6 @@ STALL = ("table inet stall { chain input { type filter hook input priority 0; "
 
 class Drills(trial.Trial):
     CLIENTS = ("--writers", "2", "--readers", "1")
-    has_gateway = False
     max_lag_bytes = 1 << 62  # the ledger judges what may be lost
 
     def __init__(self, seed, n_drills):

@@ -348,8 +348,18 @@ def a_schedule_ends_in_time_and_has_every_kind():
 def green_is_allowed_for_ten_seconds_without_a_write():
     def faults(writes, level, asked_s):
         page = (asked_s * SECOND, asked_s * SECOND + 1, "n1",
-                {"verdict": {"writes": writes, "level": level}})
+                green.is_green({"verdict": {"writes": writes, "level": level}}))
         return list(green.green_in_vain([page], [0, SECOND, 20 * SECOND]))
     assert faults("work", "good", 12) and faults("work", "warn", 19)
     assert not (faults("work", "good", 11) or faults("work", "good", 21)
                 or faults("fail", "bad", 15) or faults("unknown", "warn", 15))
+
+
+@scenario
+def a_session_that_is_cut_is_no_refused_login():
+    refused = ('FATAL:  password authentication failed for user "app"', "FATAL:  SSL required",
+               'FATAL:  database "postgres" does not exist')
+    broken = ("SSL connection has been closed unexpectedly", "SSL SYSCALL error: EOF detected",
+              'ERROR:  prepared statement "s1" does not exist', "Connection refused")
+    assert all(map(green.NOT_ADMITTED.search, refused))
+    assert not any(map(green.NOT_ADMITTED.search, broken))

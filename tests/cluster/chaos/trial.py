@@ -130,8 +130,9 @@ class Watcher(threading.Thread):
                     with contextlib.suppress(ValueError):
                         body = json.loads(body)
                     if code == 200 and isinstance(body, dict):
-                        self.verdicts.append((asked_ns, labs.boottime_ns(), n.name,
-                                              {"verdict": body["verdict"]}))
+                        is_green = (green.is_green(body)
+                                    or green.is_metric_green(n.http("/metrics")[1]))
+                        self.verdicts.append((asked_ns, labs.boottime_ns(), n.name, is_green))
                         self.note(asked_ns, body)
                     json.dump({"at_ns": labs.boottime_ns(), "asked": n.name, "code": code,
                                "answer": body}, f)
@@ -142,7 +143,6 @@ class Watcher(threading.Thread):
 class Trial:
     CLIENTS = ()  # options of client.c
     n_witnesses = 0  # among the nodes
-    has_gateway = True  # for the client of green.py
     max_lag_bytes = MAX_LAG_BYTES
 
     def __init__(self, seed, nodes, seconds, replication, only=None):
@@ -176,10 +176,9 @@ class Trial:
 
     def build(self):
         build = os.environ.get("HAWSER_BUILD", f"{ROOT}/build")
-        make = gateways.GatewayLab if self.has_gateway else labs.Lab
-        self.lab = make(f"{self.folder}/lab", nodes=self.n_nodes - self.n_witnesses,
-                        witnesses=self.n_witnesses, failover="auto", lease_ms=LEASE_MS,
-                        env=self.env)
+        self.lab = gateways.GatewayLab(f"{self.folder}/lab", nodes=self.n_nodes - self.n_witnesses,
+                                       witnesses=self.n_witnesses, failover="auto",
+                                       lease_ms=LEASE_MS, env=self.env)
         self.lab.up()
         clocks = random.Random(self.seed)
         images, node_disks = f"{self.folder}/disks", {}
@@ -210,12 +209,11 @@ class Trial:
         labs.wait_for("a read on a standby", self.has_read_on_standby)
         if not (self.n_witnesses and self.replication == "sync"):  # never ready for a failover
             rest.wait(self.lab)
-        if self.has_gateway:
-            self.lab.start_gateways()
-            self.lab.create_ledger()
-            self.application = self.lab.traffic(self.lab.gateways[0].ip, writers=1, readers=0,
-                                                wait_ms=3000, pause_us=200_000)
-            self.application.wait("W", now)
+        self.lab.start_gateways()
+        self.lab.create_ledger()
+        self.application = self.lab.traffic(self.lab.gateways[0].ip, writers=1, readers=0,
+                                            wait_ms=3000, pause_us=200_000)
+        self.application.wait("W", now)
         self.watcher = Watcher(self.lab, f"{self.folder}/status.jsonl")
         self.watcher.start()
 
@@ -367,7 +365,7 @@ class Trial:
 
     def judge(self, primary):
         primaries = [n.name for n in self.lab.databases if n.is_writable()]
-        in_vain = self.has_gateway and self.judge_green()
+        in_vain = self.judge_green()
         self.stop_client()
         # What the client asked for last may commit after its end.
         labs.wait_for("the client's sessions to end", lambda: primary.sql(
@@ -484,7 +482,6 @@ class Trial:
 class Cuts(Trial):
     """So many power cuts, each as soon as the cluster is well again; some already before that."""
     CLIENTS = ("--writers", "2", "--readers", "1")
-    has_gateway = False
     AGAIN = 0.3  # the chance of a cut during the recovery from another
 
     def __init__(self, seed, nodes, n_cuts, replication):

@@ -9,7 +9,7 @@ from advice import findings, follow, wait_finding, wait_over
 from clusters import labs
 import disks
 from findingslab import check_status, cluster, wait_healthy
-from green import JUDGE_S, check_not_green_in_vain, green_agents
+from green import JUDGE_S, LabView, check_not_green_in_vain, green_agents
 from harness import check, only_full, scenario
 
 
@@ -21,7 +21,8 @@ def signal_pooler(gateway, number):
 
 def check_not_green_in_time(lab, since):
     time.sleep(max(0, since + JUDGE_S - time.monotonic()))
-    check(not green_agents(lab), f"green {JUDGE_S} s after the fault: {green_agents(lab)}")
+    names = green_agents(LabView(lab))
+    check(not names, f"green {JUDGE_S} s after the fault: {names}")
 
 
 @scenario
@@ -130,8 +131,8 @@ def the_outside_judge_notices_what_no_probe_can_see(run):
     lab, _ = cluster(run, nodes=1, bouncers=1)
     rule = ("INPUT", "-i", "eth0", "-p", "tcp", "--dport", str(lab.bouncers[0].sql_port), "-j",
             "REJECT")
-    labs.wait_for("green", lambda: green_agents(lab))
+    labs.wait_for("green", lambda: green_agents(LabView(lab)))
     lab.bouncers[0].exec("iptables", "-I", *rule)
     with pytest.raises(labs.LabError, match="n1 are green, but"):
-        check_not_green_in_vain(lab)
+        check_not_green_in_vain(LabView(lab))
     lab.bouncers[0].exec("iptables", "-D", *rule)

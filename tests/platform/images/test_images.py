@@ -9,6 +9,7 @@ Method: a real engine builds, and a second one in namespaces runs deploy/compose
 import pytest
 
 import collect
+import compose_view
 import engines
 import harness
 from machine import Machine
@@ -21,6 +22,7 @@ class Place(harness.Place):
 
     def call(self, function):
         function(self.machine, self.note)
+        compose_view.judge(self.machine)
 
     def tell(self):
         self.note(self.machine.logs())
