@@ -11,6 +11,7 @@ base_lib = static_library('base',
   'path.c',
   'reason.c',
   'require.c',
+  'sftp.c',
   'text.c',
   include_directories: root_inc)
 base_dep = declare_dependency(link_with: base_lib, include_directories: root_inc)

@@ -7,7 +7,9 @@
 #include <string.h>
 
 #include "agent/config/config_internal.h"
+#include "base/sftp.h"
 #include "base/system/timestamp.h"
+#include "base/text.h"
 
 #define DAY_S 86400U
 #define S3 "s3://"
@@ -62,13 +64,32 @@ config_read_backup_plan(struct config *out, struct err *err)
     return read_time_of_day(&plan->at_s, err) != HA_OK ? HA_EINVAL : read_keep(plan, err);
 }
 
+static int
+check_sftp(const char *name, const struct sftp_place *place, struct err *err)
+{
+    char pin[SFTP_PIN_MAX];
+    struct err why = {0};
+
+    if (sftp_find_pin(config_env_foreign(SFTP_PIN_VARIABLE), place->host, pin, &why) != HA_OK) {
+        return err_set(err, HA_EINVAL, "%s: %s", name, why.text);
+    }
+    return config_env_has(SFTP_KEY_VARIABLE)
+               ? HA_OK
+               : err_set(err,
+                         HA_EINVAL,
+                         "%s: no key to log in with; allowed: with " SFTP_KEY_VARIABLE,
+                         name);
+}
+
 /* It becomes a part of archive_command. No message shows it: somebody may put a key into it. */
 static int
 read_repository(const char *name, char out[CONFIG_PATH_MAX], struct err *err)
 {
     const char *value = config_env(name);
     const bool is_s3 = value != NULL && strncmp(value, S3, strlen(S3)) == 0;
-    const char *at = is_s3 ? value + strlen(S3) : value;
+    struct sftp_place sftp;
+    const bool is_sftp = value != NULL && sftp_parse(value, &sftp);
+    const char *at = is_s3 ? value + strlen(S3) : is_sftp ? sftp.path : value;
     bool is_valid = value == NULL || (is_s3 ? isalnum((unsigned char)*at) != 0 : *at == '/');
 
     for (; at != NULL && *at != '\0'; at++) {
@@ -78,8 +99,8 @@ read_repository(const char *name, char out[CONFIG_PATH_MAX], struct err *err)
     if (!is_valid || (value != NULL && strlen(value) >= CONFIG_PATH_MAX)) {
         return err_set(err,
                        HA_EINVAL,
-                       "%s: no repository; allowed: /DIRECTORY or " S3 "BUCKET/PATH, of letters, "
-                       "digits and ._- and without a / at the end",
+                       "%s: no repository; allowed: /DIRECTORY, " S3 "BUCKET/PATH or " SFTP_FORM
+                       ", of letters, digits and ._- and without a / at the end",
                        name);
     }
     (void)snprintf(out, CONFIG_PATH_MAX, "%s", value == NULL ? "" : value);
@@ -92,7 +113,7 @@ read_repository(const char *name, char out[CONFIG_PATH_MAX], struct err *err)
                        name,
                        value);
     }
-    return HA_OK;
+    return is_sftp ? check_sftp(name, &sftp, err) : HA_OK;
 }
 
 static bool
@@ -174,6 +195,19 @@ check_places(const struct config *c, struct err *err)
                          b->drill_dir);
 }
 
+static void
+warn_if_set(struct config *out, const char *const options[], size_t n)
+{
+    char name[48];
+
+    for (size_t i = 0; i < n; i++) {
+        (void)snprintf(name, sizeof name, "PGBACKREST_%s", options[i]);
+        if (config_env_has(name)) {
+            config_warn(out, "%s has no effect: with HA_BACKUP, Hawser decides that", name);
+        }
+    }
+}
+
 /* A refusal would stop a cluster that has run with them so far. */
 static void
 warn_of_ignored_options(struct config *out)
@@ -193,13 +227,16 @@ warn_of_ignored_options(struct config *out)
                                           "TABLESPACE_MAP",
                                           "DB_INCLUDE",
                                           "DB_EXCLUDE"};
-    char name[48];
+    static const char *const OF_SFTP[] = {"REPO1_SFTP_HOST",
+                                          "REPO1_SFTP_HOST_PORT",
+                                          "REPO1_SFTP_HOST_USER",
+                                          "REPO1_SFTP_HOST_KEY_CHECK_TYPE",
+                                          "REPO1_SFTP_HOST_KEY_HASH_TYPE",
+                                          "REPO1_SFTP_KNOWN_HOST"};
 
-    for (size_t i = 0; i < HA_COUNT_OF(IGNORED); i++) {
-        (void)snprintf(name, sizeof name, "PGBACKREST_%s", IGNORED[i]);
-        if (config_env_has(name)) {
-            config_warn(out, "%s has no effect: with HA_BACKUP, Hawser decides that", name);
-        }
+    warn_if_set(out, IGNORED, HA_COUNT_OF(IGNORED));
+    if (text_begins(out->backup.repository, SFTP_SCHEME)) {
+        warn_if_set(out, OF_SFTP, HA_COUNT_OF(OF_SFTP));
     }
     if (config_env_has("PGBACKREST_REPO1_RETENTION_FULL") && config_env("HA_BACKUP_KEEP") == NULL) {
         config_warn(out,

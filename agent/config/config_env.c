@@ -288,6 +288,12 @@ config_env_is_reserved(const char *name, size_t len)
     return strncmp(name, "HA_", 3) == 0 || is_libpqs(name, len) || find_stem(name, &stem) != NULL;
 }
 
+const char *
+config_env_foreign(const char *name)
+{
+    return get(name);
+}
+
 /* An agent that starts itself again finds what it has added before. */
 bool
 config_env_has(const char *name)

@@ -45,6 +45,9 @@ int config_env_check_names(struct err *err) HA_MUST_CHECK;
 /* Whether the first `len` bytes of `name` name a variable of Hawser or of libpq. */
 bool config_env_is_reserved(const char *name, size_t len);
 
+/* The value of a variable of another program; NULL if it is empty. */
+const char *config_env_foreign(const char *name);
+
 /* Whether a variable of another program is set, and whether PATH has a program. */
 bool config_env_has(const char *name);
 bool config_env_finds(const char *program);

@@ -16,6 +16,7 @@ unit_tests = {
   'base/codec': [base_dep],
   'base/envfile': [base_dep],
   'base/reason': [base_dep],
+  'base/sftp': [base_dep],
   'base/system': [system_dep],
   'base/text': [base_dep],
   # The tests of the configuration play the host themselves.

@@ -314,6 +314,9 @@ main(int argc, char **argv)
     int rc = verb->needs_repository ? driver_open(&task, &said) : HA_OK;
 
     rc = rc == HA_OK ? verb->run(&task, &said) : rc;
+    if (rc != HA_OK) {
+        repository_explain(&said);
+    }
     (void)fflush(stdout);
     (void)fprintf(stderr, "habackup: %s\n", said.text);
     return rc >= HA_OK ? rc : 1;

@@ -1,9 +1,12 @@
 #include "tools/habackup/repository.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/sftp.h"
 #include "tools/habackup/option.h"
 
 #define S3 "s3://"
@@ -58,15 +61,48 @@ choose(unsigned number)
     option_set("REPO", "%u", number);
 }
 
+static int
+open_sftp(const struct sftp_place *place, struct err *err)
+{
+    const char *key = get(1, "SFTP_PRIVATE_KEY_FILE");
+    char pin[SFTP_PIN_MAX];
+
+    if (sftp_find_pin(get(1, "SFTP_HOST_FINGERPRINT"), place->host, pin, err) != HA_OK) {
+        return err->code;
+    }
+    if (access(key, R_OK) != 0) {
+        return err_set(err,
+                       HA_EINVAL,
+                       SFTP_KEY_VARIABLE ": %s: %s; allowed: a file that user %u can read",
+                       key,
+                       strerror(errno),
+                       (unsigned)getuid());
+    }
+    option_set("REPO1_TYPE", "sftp");
+    option_set("REPO1_PATH", "%s", place->path);
+    option_set("REPO1_SFTP_HOST", "%s", place->host);
+    option_set("REPO1_SFTP_HOST_PORT", "%u", place->port);
+    option_set("REPO1_SFTP_HOST_USER", "%s", place->user);
+    option_set("REPO1_SFTP_HOST_KEY_CHECK_TYPE", "fingerprint");
+    option_set("REPO1_SFTP_HOST_KEY_HASH_TYPE", "sha256");
+    option_set("REPO1_SFTP_HOST_FINGERPRINT", "%s", pin);
+    return HA_OK;
+}
+
 int
 repository_open(const char *place, struct err *err)
 {
     const bool is_s3 = strncmp(place, S3, strlen(S3)) == 0;
     const char *bucket = place + (is_s3 ? strlen(S3) : 0);
     const char *path = bucket + strcspn(bucket, "/");
+    struct sftp_place sftp;
 
+    if (sftp_parse(place, &sftp)) {
+        return open_sftp(&sftp, err);
+    }
     if (!is_s3 && place[0] != '/') {
-        return err_set(err, HA_EINVAL, "--repository: allowed: /DIRECTORY or " S3 "BUCKET/PATH");
+        return err_set(
+            err, HA_EINVAL, "--repository: allowed: /DIRECTORY, " S3 "BUCKET/PATH or " SFTP_FORM);
     }
     /* Two clouds may have the same path, so a type of its own makes the first a different one. */
     for (unsigned n = 2; n <= REPOSITORIES_MAX && given == 1; n++) {
@@ -88,6 +124,23 @@ repository_open(const char *place, struct err *err)
     option_set("REPO1_S3_BUCKET", "%.*s", (int)(path - bucket), bucket);
     option_set("REPO1_PATH", "%s", path[0] == '\0' ? "/" : path);
     return HA_OK;
+}
+
+void
+repository_explain(struct err *said)
+{
+    static const char HOST[] = "host [";
+    const char *at = strstr(said->text, HOST);
+    char pin[SFTP_PIN_MAX];
+
+    if (at != NULL && strstr(at, "] and configured fingerprint") != NULL &&
+        sftp_show_pin(at + strlen(HOST), pin)) {
+        (void)err_set(said,
+                      said->code,
+                      "the SFTP server is not the pinned one: its host key is %s; pin that only "
+                      "if ssh-keygen -l prints it on the server itself",
+                      pin);
+    }
 }
 
 void

@@ -11,9 +11,12 @@
 
 typedef int (*repository_job)(const struct task *task, struct err *said);
 
-/* `place` is /DIRECTORY or s3://BUCKET/PATH. If it is that of a further repository, only that one
- * is used. */
+/* `place` is /DIRECTORY, s3://BUCKET/PATH or sftp://USER@HOST[:PORT]/PATH. If it is that of a
+ * further repository, only that one is used. */
 int repository_open(const char *place, struct err *err) HA_MUST_CHECK;
+
+/* Where pgBackRest has refused a host key, names that key as the operator can compare it. */
+void repository_explain(struct err *said);
 
 /* Later calls of the driver are about the repository that repository_open() was given. */
 void repository_choose_given(void);

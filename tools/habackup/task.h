@@ -13,7 +13,7 @@
 
 /* A text that was not given is "". */
 struct task {
-    const char *repository; /* /directory or s3://bucket/path */
+    const char *repository; /* as HA_BACKUP has it */
     const char *cluster;    /* Hawser's cluster id, which names the stanza */
     const char *run_dir;    /* has the server's socket, and takes locks and small files */
     const char *bin_dir;

@@ -1,0 +1,131 @@
+#include "base/sftp.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/text.h"
+
+#define DIGITS "0123456789"
+#define ALNUM "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz" DIGITS
+#define OF_NAME ALNUM "._-"
+#define OPENSSH "SHA256:"
+#define N_HEX (SFTP_PIN_MAX - 1)
+#define N_BASE64 43
+
+static const char BASE64[] = ALNUM "+/";
+static const char HEX[] = DIGITS "abcdef";
+
+/* Returns what follows the name; NULL if there is none that fits. */
+static const char *
+take_name(const char *at, char *out, size_t size)
+{
+    const size_t len = strspn(at, OF_NAME);
+
+    (void)snprintf(out, size, "%.*s", (int)len, at);
+    return len == 0 || len >= size || at[0] == '-' ? NULL : at + len;
+}
+
+bool
+sftp_parse(const char *address, struct sftp_place *out)
+{
+    const char *at = text_begins(address, SFTP_SCHEME)
+                         ? take_name(address + strlen(SFTP_SCHEME), out->user, sizeof out->user)
+                         : NULL;
+
+    at = at != NULL && *at == '@' ? take_name(at + 1, out->host, sizeof out->host) : NULL;
+    out->port = 22;
+    if (at != NULL && *at == ':') {
+        const size_t len = strspn(at + 1, DIGITS);
+
+        out->port = len == 0 || len > 5 ? 0 : (unsigned)strtoul(at + 1, NULL, 10);
+        at += 1 + len;
+    }
+    out->path = at;
+    return at != NULL && *at == '/' && out->port >= 1 && out->port <= 65535;
+}
+
+static bool
+read_pin(const char *text, size_t len, char out[SFTP_PIN_MAX])
+{
+    unsigned bits = 0;
+    unsigned n_bits = 0;
+
+    out[N_HEX] = '\0';
+    if (len == N_HEX && strspn(text, DIGITS "abcdefABCDEF") == len) {
+        for (size_t i = 0; i < len; i++) {
+            out[i] = (char)tolower((unsigned char)text[i]);
+        }
+        return true;
+    }
+    if (len != strlen(OPENSSH) + N_BASE64 || !text_begins(text, OPENSSH) ||
+        strspn(text + strlen(OPENSSH), BASE64) != N_BASE64) {
+        return false;
+    }
+    text += strlen(OPENSSH);
+    for (size_t i = 0; i < N_HEX; i++) {
+        if (n_bits < 4) {
+            bits = (bits & 0xf) << 6 | (unsigned)(strchr(BASE64, *text++) - BASE64);
+            n_bits += 6;
+        }
+        n_bits -= 4;
+        out[i] = HEX[bits >> n_bits & 0xf];
+    }
+    return true;
+}
+
+int
+sftp_find_pin(const char *pins, const char *host, char out[SFTP_PIN_MAX], struct err *err)
+{
+    char found[2][SFTP_PIN_MAX] = {"", ""}; /* of any host, and of this one */
+
+    for (const char *at = pins; at != NULL && *at != '\0'; at += *at == ',') {
+        const size_t len = strcspn(at, ",");
+        const size_t name = strspn(at, OF_NAME);
+        const size_t label = at[name] == '=' ? name + 1 : 0;
+        const bool is_ours = label == 0 || (name == strlen(host) && strncmp(at, host, name) == 0);
+        char pin[SFTP_PIN_MAX];
+
+        if (!read_pin(at + label, len - label, pin) || (is_ours && found[label != 0][0] != '\0')) {
+            return err_set(err,
+                           HA_EINVAL,
+                           SFTP_PIN_VARIABLE ": allowed: one SHA-256 for each host, as " OPENSSH
+                                             "... of ssh-keygen -l, or as 64 hexadecimal digits");
+        }
+        if (is_ours) {
+            memcpy(found[label != 0], pin, sizeof pin);
+        }
+        at += len;
+    }
+    memcpy(out, found[found[1][0] != '\0'], SFTP_PIN_MAX);
+    return out[0] != '\0' ? HA_OK
+                          : err_set(err,
+                                    HA_EINVAL,
+                                    "the host key of %.60s is not pinned; allowed: with its "
+                                    "fingerprint in " SFTP_PIN_VARIABLE,
+                                    host);
+}
+
+bool
+sftp_show_pin(const char *hex, char out[SFTP_PIN_MAX])
+{
+    size_t len = text_copy(out, SFTP_PIN_MAX, OPENSSH);
+    unsigned bits = 0;
+    unsigned n_bits = 0;
+
+    if (strspn(hex, HEX) != N_HEX) {
+        return false;
+    }
+    /* One digit of zeroes fills the last letter. */
+    for (size_t i = 0; i <= N_HEX; i++) {
+        bits = (bits & 0x3f) << 4 | (i == N_HEX ? 0 : (unsigned)(strchr(HEX, hex[i]) - HEX));
+        n_bits += 4;
+        if (n_bits >= 6) {
+            n_bits -= 6;
+            out[len++] = BASE64[bits >> n_bits & 0x3f];
+        }
+    }
+    out[len] = '\0';
+    return true;
+}

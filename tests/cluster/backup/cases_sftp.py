@@ -1,0 +1,117 @@
+"""A repository on an SFTP server: OpenSSH with its default host keys, on the lab's switch."""
+import glob
+import os
+import shutil
+
+import clusters
+import lab as labs
+from backuplab import archive, directory
+from harness import Missing, Skip, check, only_full, wait_for
+
+SSHD = "/usr/sbin/sshd"
+HOST = f"{labs.NET}.1"
+KEY = "PGBACKREST_REPO1_SFTP_PRIVATE_KEY_FILE"
+PIN = "PGBACKREST_REPO1_SFTP_HOST_FINGERPRINT"
+
+
+def make_key(path, kind="ed25519"):
+    """-> its fingerprint, as OpenSSH prints it"""
+    labs.run("ssh-keygen", "-q", "-t", kind, "-N", "", "-f", path)
+    return labs.run("ssh-keygen", "-lf", f"{path}.pub").stdout.split()[1]
+
+
+class Server:
+    """Its user is not PostgreSQL's, so the nodes reach the files in no other way."""
+
+    def __init__(self, run):
+        if not os.path.exists(SSHD):
+            raise Missing("openssh-server is not installed")
+        if "--repo-sftp-host " not in labs.run("pgbackrest", "help", "backup").stdout:
+            raise Skip("this pgBackRest has no SFTP; that of Debian 13 has")
+        self.dir = f"{run.dir}/nas"
+        self.files = f"{self.dir}/files"
+        os.makedirs(self.files, 0o700)
+        os.chmod(self.dir, 0o755)
+        shutil.chown(self.files, "nobody")
+        self.pins = {kind: make_key(f"{self.dir}/{kind}", kind)
+                     for kind in ("rsa", "ecdsa", "ed25519")}
+        self.key = f"{directory(f'{run.dir}/keys')}/key"
+        make_key(self.key)
+        shutil.move(f"{self.key}.pub", f"{self.dir}/authorized")
+        os.chmod(f"{self.dir}/authorized", 0o644)
+        shutil.chown(self.key, "postgres")
+        os.chmod(self.key, 0o400)
+
+    def start(self, lab):
+        host_keys = "".join(f"HostKey {self.dir}/{kind}\n" for kind in self.pins)
+        labs.write_private(f"{self.dir}/config", f"""{host_keys}
+ListenAddress {HOST}:22
+ListenAddress {HOST}:2222
+AuthorizedKeysFile {self.dir}/authorized
+StrictModes no
+Subsystem sftp internal-sftp
+""")
+        with open(f"{lab.dir}/hosts", "w", encoding="ascii") as f:
+            f.write(f"127.0.0.1 localhost\n{HOST} nas.test\n")
+        lab.client_popen("unshare", "--mount", "sh", "-ec",
+                         "mount -t tmpfs -o mode=755 tmpfs /run; mkdir /run/sshd;"
+                         f"exec {SSHD} -D -f {self.dir}/config -E {self.dir}/log")
+        wait_for("the SFTP server", lambda: ":2222" in lab.client("ss", "-ltn").stdout)
+
+    def has(self, segment):
+        return bool(glob.glob(f"{self.files}/*/archive/*/*/*/{segment}-*"))
+
+
+@only_full
+def a_repository_over_sftp_is_drilled_outlives_a_failover_and_restores(run):
+    nas = Server(run)
+    address = f"sftp://nobody@nas.test:2222{nas.files}/hawser"
+    lab = run.backed_up(start=False, HA_BACKUP=address, **{KEY: nas.key, PIN: nas.pins["ecdsa"]})
+    nas.start(lab)
+    run.start()
+    n1 = lab.nodes[0]
+    check(nas.has(archive(n1, 1)), "the server lacks the segment")
+    run.says("backup by n", "backup")
+    run.says("replayed to", "backups", "drill")
+
+    n1.power_off()
+    check(nas.has(archive(lab.wait_primary(seconds=60), 2)), "the successor does not archive")
+    run.says("no hole", "backups", "verify")
+
+    # The first pin is that of any other server, such as one for the new cluster's backups.
+    run.found_again("latest", HA_BACKUP=run.repository,
+                    **{PIN: f"{nas.pins['rsa']},nas.test={nas.pins['ecdsa']}"})
+    primary = lab.wait_primary(seconds=180)
+    check(primary.sql("SELECT sum(n) FROM marks") == "3", "rows are missing")
+    wait_for("a backup in the new repository", lambda: run.result().get("is_good"), 120)
+    run.segment(archive(primary, 4))
+
+
+@only_full
+def an_sftp_server_gets_nothing_without_the_right_pin_and_key(run):
+    nas = Server(run)
+    lab = run.backed_up(nodes=1, start=False, HA_BACKUP=f"sftp://nobody@{HOST}{nas.files}/hawser",
+                        PGBACKREST_REPO1_SFTP_HOST_KEY_CHECK_TYPE="none",
+                        **{KEY: nas.key, PIN: nas.pins["ed25519"]})
+    nas.start(lab)
+    n1 = lab.nodes[0]
+
+    def restart(**env):
+        n1.stop_agent()
+        n1.start(**env)
+        clusters.wait_settled(lab)
+
+    n1.start()
+    run.wait_status(f"its host key is {nas.pins['ecdsa']}")
+    run.says(f"its host key is {nas.pins['ecdsa']}", "backups", status=4)
+    check("HOST_KEY_CHECK_TYPE has no effect" in n1.log_text(), "an option is ignored silently")
+    restart(**{PIN: nas.pins["ecdsa"], KEY: f"{nas.key}.lost"})
+    run.says(f"{KEY}: {nas.key}.lost: No such file", "backups", status=4)
+    check(not os.listdir(nas.files), "the server has got files")
+
+    # As before there were such addresses: pgBackRest's own options, and a path.
+    restart(HA_BACKUP=f"{nas.files}/hawser", PGBACKREST_REPO1_TYPE="sftp",
+            PGBACKREST_REPO1_SFTP_HOST=HOST, PGBACKREST_REPO1_SFTP_HOST_USER="nobody",
+            PGBACKREST_REPO1_SFTP_HOST_KEY_HASH_TYPE="sha1", **{PIN: None, KEY: nas.key})
+    wait_for("the first backup", lambda: run.result().get("is_good"), 120, saw=run.backups)
+    check(nas.has(archive(n1)), "the server lacks the segment")
