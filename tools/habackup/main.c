@@ -18,6 +18,7 @@
 #include "tools/habackup/recovery.h"
 #include "tools/habackup/repository.h"
 #include "tools/habackup/restore.h"
+#include "tools/habackup/trial.h"
 
 #define NICENESS 10 /* clients come first */
 #define EXIT_USAGE 2
@@ -252,6 +253,7 @@ static const struct verb {
     {"diverged-show", 1, false, diverged_show, false},
     {"diverged-discard", 1, false, diverged_discard, false},
     {"diverged-open", 1, true, diverged_open, false},
+    {"try", 2, false, trial_run, true},
 };
 
 /* NULL for a wrong command line. */
