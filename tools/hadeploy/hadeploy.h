@@ -80,6 +80,9 @@ void check_connections(const char *conf_file);
 bool find_members(void);
 void find_labels(void);
 
+/* Unlike the other verbs, this prints lines for a person. False if a receiver does not work. */
+bool try_receivers(const char *urls);
+
 /* Whether a variable's value must not be shown or kept. */
 bool may_be_secret(const char *name, const char *value);
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/core/io/rules.h"
+#include "agent/postgres/sql/pg_query.h"
 #include "base/level.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/membership/members.h"
@@ -136,7 +137,9 @@ pick(const json_t *status)
     size_t i;
 
     for (char **path = items("cluster_id declaration.primary declaration.failover declaration.sync "
-                             "site.role restored restore.failure notice.code notice.command");
+                             "site.role restored restore.failure notice.code notice.command "
+                             "backups.job.kind backups.backup.last_good backups.drill.last_good "
+                             "readiness.text verdict.commits verdict.backup verdict.told");
          *path != NULL;
          path++) {
         TELL("seen %s=%s", *path, picture_text(status, *path));
@@ -184,12 +187,17 @@ main(int argc, char **argv)
         (void)putenv(at);
     }
     if (at++ >= end || !feof(stdin) ||
-        !matches(verb, "^(files|members|labels|room|status|tasks|plan)$")) {
+        !matches(verb, "^(files|members|labels|room|status|tasks|plan|receivers|verifier)$")) {
         (void)fputs("hadeploy: it is run by deploy/hawser, with less than 16 MB of files\n",
                     stderr);
         return 2;
     }
-    if (strcmp(verb, "files") == 0) {
+    if (strcmp(verb, "receivers") == 0) {
+        return try_receivers(at) ? 0 : 1;
+    }
+    if (strcmp(verb, "verifier") == 0) {
+        (void)puts(pg_scram_verifier("", at));
+    } else if (strcmp(verb, "files") == 0) {
         read_files(at, (size_t)(end - at));
         check_values();
         keep_settable();

@@ -1,6 +1,7 @@
 #include "tools/hapool/pgpool/users.h"
 
 #include <ctype.h>
+#include <dirent.h>
 #include <errno.h>
 #include <fnmatch.h>
 #include <openssl/crypto.h>
@@ -19,6 +20,7 @@
 #include "tools/hapool/env.h"
 
 #define FILE_BYTES_MAX (1024 * 1024)
+#define APPS ".apps"
 #define AGAIN_MS 1000
 #define REFUSED_AGAIN_MS 10000 /* an agent of an earlier version has no such route */
 
@@ -216,18 +218,26 @@ add_file(struct users *users, const char *path, struct err *err)
     return rc == HA_OK ? HA_OK : err_prefix(err, "PGPOOL_USERS_FILE=%s", path);
 }
 
-static int
-add_secret(struct users *users, const char *role, const char *file, struct err *err)
+static const char *
+role_secrets_dir(void)
 {
     const char *dir = env_get("HA_ROLE_SECRETS_DIR");
+
+    return dir != NULL ? dir : "/run/secrets/roles";
+}
+
+static int
+add_secret(
+    struct users *users, const char *role, const char *dir, const char *file, struct err *err)
+{
     struct secret_text password;
-    char path[2 * HAPOOL_PATH_MAX];
+    char path[3 * HAPOOL_PATH_MAX];
     const char *fault;
 
     if (file == NULL || strchr(file, '/') != NULL) {
         return err_set(err, HA_EINVAL, "the agent names no file");
     }
-    (void)PATH_FORMAT(path, "%s/%s", dir != NULL ? dir : "/run/secrets/roles", file);
+    (void)PATH_FORMAT(path, "%s/%s", dir, file);
     if (secret_text_read("password", NULL, path, &password, err) != HA_OK) {
         return HA_EINVAL;
     }
@@ -258,7 +268,8 @@ add_declared(struct users *users, bool is_strict)
                           HA_EREFUSED,
                           "it is declared with %s, and is not in PGPOOL_USERS_FILE",
                           attribute);
-        } else if (add_secret(users, role, json_string_value(file), &err) == HA_OK) {
+        } else if (add_secret(users, role, role_secrets_dir(), json_string_value(file), &err) ==
+                   HA_OK) {
             continue;
         }
         if (strcmp(text_of(declared.said, role), err.text) != 0) {
@@ -270,15 +281,40 @@ add_declared(struct users *users, bool is_strict)
     declared.said = faults;
 }
 
+/* The roles of `deploy/hawser app add`, each in a file of its name. A role that the operator has
+ * given a password in another way keeps that one. */
+static int
+add_apps(struct users *users, struct err *err)
+{
+    char dir[2 * HAPOOL_PATH_MAX];
+    struct dirent **files = NULL;
+    int rc = HA_OK;
+
+    (void)PATH_FORMAT(dir, "%s/" APPS, role_secrets_dir());
+    const int n = scandir(dir, &files, NULL, alphasort);
+
+    for (int i = 0; i < n; i++) {
+        const char *role = files[i]->d_name;
+
+        if (rc == HA_OK && role[0] != '.' && !has_user(users, role)) {
+            rc = add_secret(users, role, dir, role, err);
+        }
+        free(files[i]);
+    }
+    free(files);
+    return rc;
+}
+
 int
 users_read(const struct hapool_config *config, bool *is_new, struct err *err)
 {
     static struct users next;
     const char *path = env_get("PGPOOL_USERS_FILE");
-    const int rc = path == NULL ? HA_OK : add_file(&next, path, err);
+    int rc = path == NULL ? HA_OK : add_file(&next, path, err);
 
     if (rc == HA_OK) {
         add_declared(&next, config->is_strict);
+        rc = add_apps(&next, err);
     }
     if (rc == HA_OK &&
         (next.n != listed.n || memcmp(next.at, listed.at, next.n * sizeof *next.at) != 0)) {

@@ -1,0 +1,80 @@
+/*
+ * A test message to each receiver, before a cluster exists that could send one.
+ */
+#include <spawn.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "agent/events/notify/request.h"
+#include "tools/hadeploy/hadeploy.h"
+
+#define TIMEOUT_MS 10000
+#define ANSWER_MAX 64
+
+/* `line` gets what curl prints, or "". */
+static void
+run_curl(const char *curl, const char *request, char line[ANSWER_MAX])
+{
+    const char *const argv[] = {"curl", "--disable", "--config", "-", NULL};
+    const int input = memfd_create("request", MFD_CLOEXEC);
+    const int output = memfd_create("answer", MFD_CLOEXEC);
+    posix_spawn_file_actions_t actions;
+    ssize_t len = 0;
+    pid_t pid;
+
+    REQUIRE(input >= 0 && output >= 0 && posix_spawn_file_actions_init(&actions) == 0 &&
+                posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO) == 0 &&
+                posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO) == 0 &&
+                pwrite(input, request, strlen(request), 0) == (ssize_t)strlen(request),
+            "there is memory");
+    /* posix_spawn() does not change its arguments; their type is historical. */
+    if (posix_spawn(&pid, curl, &actions, NULL, (char *const *)(uintptr_t)argv, environ) == 0 &&
+        waitpid(pid, NULL, 0) == pid) {
+        len = pread(output, line, ANSWER_MAX - 1, 0);
+    }
+    line[len > 0 ? len : 0] = '\0';
+    (void)posix_spawn_file_actions_destroy(&actions);
+    (void)close(input);
+    (void)close(output);
+}
+
+bool
+try_receivers(const char *urls)
+{
+    static struct receivers all;
+    static struct webhook signer;
+    struct err err = {0};
+    bool has_all = true;
+
+    if (receivers_parse(urls, &all, &err) != HA_OK ||
+        webhook_init_signer(&signer, "", &err) != HA_OK) {
+        (void)fprintf(stderr, "hawser: --notify: %s\n", err.text);
+        return false;
+    }
+    /* clang-format off */
+    const json_t *news = json_pack("{s:b, s:s, s:s, s:s, s:s}", "is_test", true, "test", "init",
+        "cluster", get("STACK"), "node", "deploy/hawser init", "now", "Nothing is deployed yet.");
+    /* clang-format on */
+
+    for (const struct receiver *r = all.at; r < all.at + all.n; r++) {
+        const time_t now_s = time(NULL);
+        const struct request_context context = {.signer = &signer,
+                                                .id = format("init-%lld", (long long)now_s),
+                                                .now_s = (uint64_t)now_s,
+                                                .timeout_ms = TIMEOUT_MS};
+        char line[ANSWER_MAX];
+        char fault[REQUEST_FAULT_MAX];
+
+        run_curl(signer.curl, request_make(r, news, &context), line);
+        if (request_has_succeeded(line, fault)) {
+            (void)printf("hawser: %s has taken a test message\n", r->name);
+        } else {
+            (void)fprintf(stderr, "hawser: --notify: %s: %s\n", r->name, fault);
+            has_all = false;
+        }
+    }
+    return has_all;
+}
