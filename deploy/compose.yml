@@ -30,7 +30,8 @@ x-database: &database
     # Three members share this machine (docs/guide/sizing.md).
     POSTGRESQL_CONF: hawser.machine_percent=25|${POSTGRESQL_CONF:-}
     HA_FAILOVER: ${HA_FAILOVER:-auto}
-    HA_SYNC: ${HA_SYNC:-on}
+    HA_SYNC: ${HA_SYNC:-}
+    HA_SHORT_LEASE_MS: ${HA_SHORT_LEASE_MS:-}
     HA_STANDBY_READS: ${HA_STANDBY_READS:-fresh}
     HA_LEASE_MS: ${HA_LEASE_MS:-2000}
     PGPOOL_HOSTS: 10.74.20.20
@@ -41,8 +42,13 @@ x-database: &database
     HA_OBSERVER_SECRET_FILE: /run/secrets/observer_secret
     HA_OPERATOR_SECRET_FILE: /run/secrets/operator_secret
     HA_BREAKGLASS_SECRET_FILE: /run/secrets/breakglass_secret
+  # The secrets' volume has the starting settings. One that is older than 0.4.0 has none, and keeps its policy.
+  command:
+    - sh
+    - -ec
+    - '[ ! -e /run/secrets/starting ] || . /run/secrets/starting; HA_SYNC=$${HA_SYNC:-on} exec /usr/sbin/haagent'
   cap_add: [CHOWN, DAC_OVERRIDE, FOWNER, IPC_LOCK, KILL, SETGID, SETUID, SYS_NICE]
-  shm_size: 256m
+  shm_size: 1g
   tmpfs: ["/run/hawser:size=16m", "/run/postgresql:size=1m", "/tmp:size=256m"]
   stop_grace_period: 120s
   restart: unless-stopped
@@ -63,6 +69,11 @@ services:
       - |
         umask 377
         cd /secrets
+        if [ ! -s superadmin_pass ]; then
+            rm -f starting
+            echo 'export HA_SYNC=$${HA_SYNC:-quorum} HA_SHORT_LEASE_MS=$${HA_SHORT_LEASE_MS:-500}' >starting
+            sync starting
+        fi
         for name in superadmin_pass replication_pass ha_secret observer_secret operator_secret \
             breakglass_secret pooler_secret pcp_pass; do
             [ -s $$name ] && continue

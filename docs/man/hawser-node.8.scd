@@ -6,12 +6,19 @@ hawser-node - set up and restart Hawser on a Debian machine
 
 # SYNOPSIS
 
+*hawser-node* *init* _DATABASES_ [_WITNESSES_]
+
 *hawser-node* *secrets* | *check* [_SERVICE_] | *restart* | *run* _SERVICE_ | *upgraded* | *exec* _COMMAND_...
 
 # DESCRIPTION
 
 *hawser-node* turns the files in _/etc/hawser_ into the environment of Hawser's programs.
 _SERVICE_ is agent, pgbouncer or pgpool. All commands but *exec* need root.
+
+*init* _DATABASES_ [_WITNESSES_]
+	Add the members and the settings of a new installation to _hawser.env_. Each list has
+	addresses with commas; the first database is the primary. Run it on each machine. It
+	changes nothing if the file names a primary already.
 
 *secrets*
 	Create random secrets for a new cluster. Run it on one machine, and copy the files to

@@ -434,13 +434,17 @@ class Node:
 class Lab:
     lets_stops_wait = True  # for their turn; else stop_agent() insists
 
-    def __init__(self, directory, nodes=3, witnesses=0, failover=FAILOVER, lease_ms=LEASE_MS,
-                 prefix=None, build=None, env=None, readers=0):
+    def __init__(self, directory, nodes=3, witnesses=0, failover=None, lease_ms=LEASE_MS,
+                 prefix=None, build=None, env=None, readers=0, is_new=False):
+        """`is_new`: with the starting settings, instead of those of an existing installation."""
+        starting = shipped.starting(nodes, witnesses) if is_new else {}
+        usual_failover = starting.pop("HA_FAILOVER", FAILOVER)
+        starting.pop("HA_GATEWAY_LOGINS", None)  # the lab's gateways have it already
         self.dir = os.path.abspath(directory)
         self.prefix = prefix or own_prefix()
-        self.failover = failover
+        self.failover = failover or usual_failover
         self.lease_ms = lease_ms
-        self.env = dict(env or {})
+        self.env = {**starting, **(env or {})}
         self.user = self.database = "postgres"  # of writers and of whoever asks a node by SQL
         build = build or os.environ.get("HAWSER_BUILD", f"{ROOT}/build")
         self.haagent = f"{build}/agent/shell/haagent"

@@ -15,6 +15,14 @@ def settings() -> dict[str, str]:
     return dict(re.findall(r"^(\w+)=(.*)$", (DEPLOY / "hawser.env").read_text(), re.M))
 
 
+def starting(n_databases: int = 3, n_witnesses: int = 0, where: str = "all") -> dict[str, str]:
+    """What a new installation of that size adds to the defaults."""
+    column = 2 if n_databases >= 3 else 3 if n_databases == 2 and n_witnesses else 4
+    rows = map(str.split, (DEPLOY / "starting-settings").read_text().splitlines())
+    return {row[1]: row[column] for row in rows
+            if row and row[0] in ("all", where) and row[column] != "-"}
+
+
 def environment(service: str) -> dict[str, str]:
     """The variables that a user can set, and that have a value. Addresses and the paths of secrets
     are not among them: a lab has its own."""

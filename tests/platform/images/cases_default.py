@@ -6,9 +6,11 @@ from harness import ROOT, check, only_full, read, scenario, wait_for
 import engines
 from machine import AS_PLUGIN, COMPOSE, NODES
 import pages
+import shipped
 
 LIMITS_MB = {"database": 380, "pgpool": 120, "pgbouncer": 120}
 LABELS = ("title", "description", "licenses", "version", "revision", "base.name")
+POLICY = ("HA_FAILOVER", "HA_SYNC", "HA_SHORT_LEASE_MS", "HA_STANDBY_READS")
 PAGE = "docs/install/compose.md"
 
 
@@ -55,6 +57,23 @@ def check_as_confined_as_the_stack(machine):
     check(known == ["pcp_pass", "pooler_secret"], f"the gateway has {known}")
 
 
+def policy_of(machine):
+    """What the agent of a container has been started with."""
+    text = machine.exec("db1", "sh", "-c", "cat /proc/$(pidof -s haagent)/environ").stdout
+    found = dict(entry.split("=", 1) for entry in text.split("\0") if entry)
+    return {name: found.get(name, "") for name in POLICY}
+
+
+@only_full
+def compose_keeps_the_policy_of_volumes_from_before_the_starting_settings(machine, _note):
+    machine.load(machine.build("database"), machine.build("pgpool"))
+    machine.compose("run --rm secrets")
+    machine.compose("run --rm secrets rm /secrets/starting")
+    machine.compose("up --detach db1 db2 db3")
+    machine.wait_ready()
+    check("(HA_SYNC=on)" in machine.status(), machine.status())
+
+
 @scenario
 def compose_forms_a_cluster_that_fails_over_and_keeps_its_data(machine, _note):
     """The page's commands. A plain ./test has no time for those that stop it."""
@@ -64,6 +83,8 @@ def compose_forms_a_cluster_that_fails_over_and_keeps_its_data(machine, _note):
     machine.wait_ready()
     check("Ready for a failover" in machine.shell(status).stdout, "the status is not ready")
     check_as_confined_as_the_stack(machine)
+    check(policy_of(machine) == {name: shipped.starting()[name] for name in POLICY},
+          f"not the starting settings: {policy_of(machine)}")
 
     export, write = lines_of("Connect")[0].splitlines()
     login = f"export PGPASSWORD={machine.shell(export + '; echo $PGPASSWORD').stdout.strip()}\n"

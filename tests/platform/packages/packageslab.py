@@ -11,9 +11,9 @@ import debs
 import lab as labs
 import machines
 
-# The page leaves these at their defaults. With them no failover may lose a write, and a server that
-# a busy host makes slow stays the primary.
-SETTINGS = {"HA_SYNC": "on", "HA_SICK_MS": "0", "HA_LAPSE_MS": "5000",
+# The operator's own lines. With them only a handover moves the primary, none may lose a write, and
+# a server that a busy host makes slow stays the primary.
+SETTINGS = {"HA_FAILOVER": "declared", "HA_SYNC": "on", "HA_SICK_MS": "0", "HA_LAPSE_MS": "5000",
             "HA_LEVEL_PAUSE_MS": "3600000"}
 
 
@@ -27,6 +27,7 @@ def follow_page(lab, packages):
     """Steps 2 to 5, and what is refused on the way."""
     first = lab.nodes[0]
     install, make_way = debs.blocks("2.")
+    init, lines = debs.blocks("3.")
     for machine in lab.nodes:
         machine.give(debs.files(packages))
     on_all(lab, install)
@@ -34,8 +35,12 @@ def follow_page(lab, packages):
           "the agent is started before it is configured")
     first.refuses("hawser-node check", "PRIMARY_IP is not set")
     for machine in lab.nodes:
-        machine.shell("cat >>/etc/hawser/hawser.env", input=debs.blocks("3.")[0] + "".join(
+        machine.shell("cat >>/etc/hawser/hawser.env", input="".join(
             f"{name}={value}\n" for name, value in SETTINGS.items()))
+        written = machine.says(init).splitlines()
+        check(written == [x for x in lines.splitlines() if x.split("=")[0] not in SETTINGS],
+              f"the page has other lines than {written}")
+    first.refuses(init, "names a primary already")
     first.refuses("hawser-node check", "ha_secret is missing")
     first.shell(debs.blocks("4.")[0])
     lab.write_secret("superuser", first.says("cat /etc/hawser/secrets/superadmin_pass"))
