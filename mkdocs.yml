@@ -27,6 +27,7 @@ nav:
   - Install:
       - Make the release files: install/release.md
       - On Docker Swarm: install/swarm.md
+      - On Docker Swarm, by hand: install/swarm-by-hand.md
       - On Debian: install/debian.md
       - With Compose: install/compose.md
       - From source: install/source.md

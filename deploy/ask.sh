@@ -45,7 +45,7 @@ ask_agents() {
 in_task() (
     local name=${STACK}_hactl_$$ secret=$1_SECRET id='' until=$((SECONDS + 60))
     trap 'docker service rm "$name" >/dev/null 2>&1' EXIT
-    docker service create --detach --no-resolve-image --name "$name" --restart-condition none --no-healthcheck \
+    create_task --name "$name" \
         --constraint "node.id==$(docker info --format '{{.Swarm.NodeID}}')" --log-driver json-file \
         --secret "source=${!secret},target=secret,mode=0400" --env "HA_$1_SECRET_FILE=/run/secrets/secret" \
         --env "PRIMARY_IP=${MEMBERS_PRIMARY_IP:-${running[PRIMARY_IP]:-}}" \

@@ -55,6 +55,7 @@ wait_restored() {
     while :; do
         see_status || true
         learn_cluster
+        [ -z "${seen[cluster_id]}" ] || apply_saved_settings "${seen[restored]}"
         failure=${seen[restore.failure]:+Restore fails: ${seen[restore.failure]}}
         doing "restoring${seen[progress]:+: ${seen[progress]}}"
         if [ -n "${seen[restored]}" ]; then
@@ -80,6 +81,10 @@ wait_restored() {
 restore() {
     [[ -n $from && -n $restore_to ]] ||
         die "restore --from REPOSITORY, with --time TIME, --lsn LSN or --latest"
+    if [ -f "$from" ]; then
+        prepare_restore_from_file
+        [ -z "$(peek WITNESS_IPS)" ] || witness=1
+    fi
     words=(deploy) # all that is checked for a deployment
     prepare
     ! docker service inspect "${STACK}_database" >/dev/null 2>&1 || is_restoring ||

@@ -38,8 +38,8 @@ is_removed_everywhere() {
     doing "looking into the volumes"
     ! docker volume inspect "$volume" >/dev/null 2>&1 || is_here=1
     probes+=(["$name"]=database)
-    docker service create --detach --no-resolve-image --name "$name" --mode global --restart-condition none \
-        --constraint node.labels.database!=false --no-healthcheck --read-only --entrypoint sh \
+    create_task --name "$name" --mode global \
+        --constraint node.labels.database!=false --read-only --entrypoint sh \
         --env "PGDATA=${PGDATA:-/var/lib/postgresql/data}" --mount \
         "type=volume,source=$volume,target=/var/lib/postgresql,volume-label=com.docker.stack.namespace=$STACK" \
         "$HAWSER_DATABASE_IMAGE" -c "$VOLUME_PROBE" >/dev/null || no_answer

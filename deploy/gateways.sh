@@ -37,10 +37,10 @@ count_gateways() {
 
 # A secret's name shows in logs, so it must not confirm a guessed password. The salt is the Swarm's
 # random ID, which is the same on every manager. Without a Swarm nothing is deployed.
-users_sum() {
+salted_sum() {
     local salt
     salt=$(docker info --format '{{.Swarm.Cluster.ID}}' 2>/dev/null) || salt=''
-    if [ -n "$salt" ]; then cat - "$scratch/users" <<<"$salt" | sha256sum | cut -c 1-12; else echo unknown; fi
+    if [ -n "$salt" ]; then cat <(echo "$salt") - | sha256sum | cut -c 1-12; else echo unknown; fi
 }
 
 # For files(). A global service refuses `replicas`, and a compose file cannot leave a port out.
@@ -71,7 +71,7 @@ END
     secrets: [{source: pgpool_users, target: pgpool_users, mode: 0400}]
 secrets:
   pgpool_users:
-    name: ${STACK}_pgpool_users_$(users_sum)
+    name: ${STACK}_pgpool_users_$(salted_sum <"$scratch/users")
     file: "$scratch/users"
 END
     fi

@@ -6,13 +6,16 @@
 new_ports=()            # NAME=port, of those that no service publishes yet
 declare -A probes=()    # service -> the kind of service whose image it runs
 declare -A asked_ssh=() # by node
+host_keys=''            # StrictHostKeyChecking, where the user's own does not hold
 
 # It runs in the node's network, with the ports as arguments. The answer is its exit status, because Docker
 # delivers a log late or never: 64, plus 32 without IPVS, plus the position of the first port that is taken.
 # Docker loads the module ip_vs only for the first service that needs it.
 # shellcheck disable=SC2016 # for the shell in the container
+HAS_IPVS='[ -e /proc/net/ip_vs ] || grep -qs /ip_vs.ko "/node-lib/modules/$(uname -r)/modules.dep"'
+# shellcheck disable=SC2016 # for the shell in the container
 PROBE='answer=64 n=0
-[ -e /proc/net/ip_vs ] || grep -qs /ip_vs.ko "/node-lib/modules/$(uname -r)/modules.dep" || answer=96
+'$HAS_IPVS' || answer=96
 for port; do
     n=$((n + 1))
     ! grep -qsE ":$(printf %04X "$port") 0+:0000 0A " /proc/net/tcp /proc/net/tcp6 || exit $((answer + n))
@@ -41,8 +44,7 @@ begin_probes() {
         [ "$kind" != database ] || command=(--mount 'type=bind,source=/lib,target=/node-lib,readonly'
             "$HAWSER_DATABASE_IMAGE" -c "$PROBE" sh "${new_ports[@]#*=}")
         probes[$name]=$kind
-        docker service create --detach --no-resolve-image --name "$name" --mode global --network host \
-            --restart-condition none --no-healthcheck --read-only --user 65534 --entrypoint sh \
+        create_task --name "$name" --mode global --network host --read-only --user 65534 --entrypoint sh \
             "${command[@]}" >/dev/null || no_answer
     done
 }
@@ -58,26 +60,32 @@ begin_probes_of_mounts() {
             options+=(--mount "type=bind,\"source=${path//\"/\"\"}\",target=/mnt/${#options[@]},readonly")
         done <<<"${plan[mounts.$kind]}"
         probes[$name]=$kind
-        docker service create --detach --no-resolve-image --name "$name" --mode global --restart-condition none \
-            --network host --no-healthcheck --read-only --user 65534 --entrypoint true "${options[@]}" \
+        create_task --name "$name" --mode global \
+            --network host --read-only --user 65534 --entrypoint true "${options[@]}" \
             "$HAWSER_DATABASE_IMAGE" >/dev/null || no_answer
     done
 }
 
+# Prints "state|node|error" for each node, when all tasks of the service $1 have ended or SECONDS has reached $2.
+ended_tasks() {
+    local tasks
+    until tasks=$(docker service ps --no-trunc --format '{{.CurrentState}}|{{.Node}}|{{.Error}}' "$1") &&
+        ! grep -qvE '^(Complete|Failed|Rejected)' <<<"$tasks" || [ "$SECONDS" -ge "$2" ]; do
+        sleep 0.3
+    done
+    sort -u -t '|' -k 2,2 <<<"$tasks"
+}
+
 judge_probes() {
-    local name tasks state node error until=$((SECONDS + TRIAL_SECONDS / 2))
+    local name state node error until=$((SECONDS + TRIAL_SECONDS / 2))
     for name in "${!probes[@]}"; do
-        until tasks=$(docker service ps --no-trunc --format '{{.CurrentState}}|{{.Node}}|{{.Error}}' "$name") &&
-            ! grep -qvE '^(Complete|Failed|Rejected)' <<<"$tasks" || [ "$SECONDS" -ge "$until" ]; do
-            sleep 0.3
-        done
         while IFS='|' read -r state node error; do
             if [[ $name = *_mounts ]]; then
                 [[ $state != @(Rejected|Failed)* ]] || judge_mounts "${probes[$name]}" "$node" "$error"
             elif [[ $state != Complete* ]]; then
                 judge_node "${probes[$name]}" "$node" "$error"
             fi
-        done < <(sort -u -t '|' -k 2,2 <<<"$tasks")
+        done < <(ended_tasks "$name" "$until")
     done
 }
 
@@ -141,7 +149,8 @@ tell_taken_port() {
 }
 
 over_ssh() {
-    ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=10 ${ssh_user:+-l "$ssh_user"} -- "$@" 7>&-
+    ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=10 \
+        ${host_keys:+-o "StrictHostKeyChecking=$host_keys"} ${ssh_user:+-l "$ssh_user"} -- "$@" 7>&-
 }
 
 # $1: the node; $2: its address; $3: fault or warn.
@@ -163,7 +172,8 @@ load_release() {
     local file
     [ -e "$here/../SHA256SUMS" ] || return 0
     doing "checking the release files"
-    (cd "$here/.." && grep -E '  (hawser-.*\.tar\.gz|deploy/(hawser|.*\.sh))$' SHA256SUMS | sha256sum --check --quiet) >&2 ||
+    (cd "$here/.." && grep -E '  (hawser-.*\.tar\.gz|deploy/(hawser|starting-settings|.*\.sh))$' SHA256SUMS |
+        sha256sum --check --quiet) >&2 ||
         die "the release files are damaged, and nothing was changed; copy them again"
     for file in "$here"/../hawser-*.tar.gz; do
         doing "loading ${file##*/}"
@@ -173,10 +183,10 @@ load_release() {
 
 # $1: the node; $2: its address; then the images.
 send_images() {
-    local image
+    local image sum='{{.RootFS.Layers}} {{.Created}}' # Docker's two image stores give one image different IDs
     for image in "${@:3}"; do
-        [ "$(over_ssh "$2" "docker image inspect --format '{{.Id}}' ${image@Q}" 2>/dev/null </dev/null)" != \
-            "$(docker image inspect --format '{{.Id}}' "$image")" ] || continue
+        [ "$(over_ssh "$2" "docker image inspect --format '$sum' ${image@Q}" 2>/dev/null </dev/null)" != \
+            "$(docker image inspect --format "$sum" "$image")" ] || continue
         doing "sending $image to $1"
         docker save "$image" | over_ssh "$2" docker load --quiet >/dev/null ||
             die "$1 did not take the image $image; correct that, and repeat this command"
@@ -189,7 +199,7 @@ send_files() {
     local to=$STACK-deploy
     doing "sending the files to $1"
     {
-        tar -c -C "$here" --exclude ./hawser.env . |
+        tar -c -C "$here" --exclude ./hawser.env --exclude './backup-key*' . |
             over_ssh "$2" "mkdir -p -m 700 $to && tar -x --no-same-owner --no-overwrite-dir -C $to" &&
             over_ssh "$2" "cd $to && cat >env.new && if cmp -s env.new hawser.env; then rm env.new;
                 else mv --backup=numbered env.new hawser.env; fi" <"$scratch/env"

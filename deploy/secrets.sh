@@ -31,9 +31,11 @@ secret_names() {
 
 has_secret() { docker secret inspect "$1" >/dev/null 2>&1; }
 
+random_text() { head -c 24 /dev/urandom | od -An -tx1 | tr -d ' \n'; }
+
 # Random, and never in an argument or a file.
 create_secret() {
-    head -c 24 /dev/urandom | od -An -tx1 | tr -d ' \n' | docker secret create "$1" - >/dev/null
+    random_text | docker secret create "$1" - >/dev/null
     forget
     say "created the secret $1"
 }

@@ -131,8 +131,8 @@ services:
     # First those without a source, by target, then the volumes: the order in which `docker service
     # update` writes them. In another one the next deploy would restart every task.
     volumes:
-      # Shared memory of parallel queries; a container has 64 MB without it.
-      - {type: tmpfs, target: /dev/shm, tmpfs: {size: 268435456}}
+      # Shared memory of parallel queries and index builds; only what is used costs memory.
+      - {type: tmpfs, target: /dev/shm, tmpfs: {size: 1073741824}}
       # The lease page and the sockets: a renewal must not wait for a disk.
       - {type: tmpfs, target: /run/hawser, tmpfs: {size: 16777216}}
       # Where psql looks for the socket.

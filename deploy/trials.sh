@@ -6,6 +6,12 @@
 TRIAL_SECONDS=60
 declare -A trials=() # service -> what it checks
 
+# A service whose tasks run once. The arguments are those of `docker service create`.
+create_task() {
+    docker service create --detach --no-resolve-image "${registry_auth[@]}" --restart-condition none \
+        --no-healthcheck "$@"
+}
+
 end_trials() {
     [ $((${#trials[@]} + ${#probes[@]})) -eq 0 ] || docker service rm "${!trials[@]}" "${!probes[@]}" >/dev/null 2>&1 || true
     trials=() probes=()
@@ -15,7 +21,7 @@ end_trials() {
 begin_trial() {
     local name=${STACK}_check_$$_${#trials[@]}
     trials[$name]=$1
-    docker service create --detach --no-resolve-image --name "$name" --restart-condition none --no-healthcheck \
+    create_task --name "$name" \
         --log-driver json-file --env "NODE_IP=$2" --env "PRIMARY_IP=$PRIMARY_IP" --env "REPLICAS_IP=$REPLICAS_IP" \
         --env "WITNESS_IPS=${WITNESS_IPS:-}" --env "READER_IPS=${READER_IPS:-}" "${@:3}" \
         "$HAWSER_DATABASE_IMAGE" /usr/sbin/haagent --check >/dev/null || no_answer
@@ -33,6 +39,7 @@ log_of_trial() {
     esac
 }
 
+# $1: say or fault, for a trial that has not run.
 wait_for_trials() {
     local name state until=$((SECONDS + TRIAL_SECONDS))
     for name in "${!trials[@]}"; do
@@ -44,7 +51,7 @@ wait_for_trials() {
         Complete*) ;;
         Failed*) fault "${trials[$name]}: $(log_of_trial "$name")" ;;
         Rejected*) fault "${trials[$name]}: ${state#*: }" ;;
-        *) say "note: ${trials[$name]}: not checked, because no task ran there" ;;
+        *) "$1" "note: ${trials[$name]}: not checked, because no task ran there" ;;
         esac
     done
     end_trials
@@ -96,5 +103,5 @@ check_in_tasks() {
     begin_probes
     begin_probes_of_mounts
     judge_probes
-    wait_for_trials
+    wait_for_trials say
 }

@@ -3,13 +3,15 @@ import contextlib
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import sys
 
 import pytest
 
-from harness import ROOT, check
+from harness import ROOT, Missing, check
+import lab as labs
 
 LAST_LINE = re.compile(r"^(\d+) passed, (\d+) failed, (\d+) skipped$", re.M)
 TELLING = re.compile(r"^.*(?:\bFAILED\b|SURVIVED|STALE|^seed \d+:|^not ok|\berror:).*$", re.M)
@@ -83,3 +85,15 @@ def run_listed(record_property, program, build="build"):
         planned = sum(map(int, re.findall(r"^1\.\.(\d+)$", said, re.M)))
         cases[1] += len(results) != planned
     judge(status, said, cases, record_property)
+
+
+def find_rclone():
+    """`rclone serve s3` is newer than the rclone of Debian 12 and 13."""
+    place = f"{ROOT}/build/rclone"
+    for path in filter(None, (shutil.which("rclone"), shutil.which(f"{place}/bin/rclone"))):
+        if "--auth-key" in labs.run(path, "serve", "s3", "--help", check=False).stdout:
+            return path
+    if not shutil.which("micromamba"):
+        raise Missing("it needs rclone 1.65 or later, or micromamba to get it from conda-forge")
+    labs.run("micromamba", "create", "-y", "-q", "-p", place, "-c", "conda-forge", "rclone")
+    return f"{place}/bin/rclone"

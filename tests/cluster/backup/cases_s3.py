@@ -1,33 +1,21 @@
 """A repository in S3: rclone serves one, over TLS and with signed requests."""
 import os
-import shutil
 import signal
 import subprocess
 
 import lab as labs
 from backuplab import archive, close_segment
-from harness import ROOT, Missing, check, only_full, wait_for
+from harness import check, only_full, wait_for
+import programs
 
 KEY = "hawser-test"
 HOST = "s3.test"
 PORT = 9000
 
 
-def find_rclone():
-    """`rclone serve s3` is newer than the rclone of Debian 12 and 13."""
-    place = f"{ROOT}/build/rclone"
-    for path in filter(None, (shutil.which("rclone"), shutil.which(f"{place}/bin/rclone"))):
-        if "--auth-key" in labs.run(path, "serve", "s3", "--help", check=False).stdout:
-            return path
-    if not shutil.which("micromamba"):
-        raise Missing("it needs rclone 1.65 or later, or micromamba to get it from conda-forge")
-    labs.run("micromamba", "create", "-y", "-q", "-p", place, "-c", "conda-forge", "rclone")
-    return f"{place}/bin/rclone"
-
-
 @only_full
 def a_repository_in_s3_is_encrypted_survives_a_stall_and_restores(run):
-    rclone = find_rclone()
+    rclone = programs.find_rclone()
     secret, phrase = os.urandom(16).hex(), os.urandom(16).hex()
     os.makedirs(f"{run.dir}/s3/bucket")
     os.mkdir(f"{run.dir}/env", 0o700)

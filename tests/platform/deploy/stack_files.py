@@ -22,6 +22,7 @@ PASSED = "this engine is no manager of a Swarm"
 # Three nodes; node3 was joined anew, so its old self is there as well.
 DOCKER = """#!/bin/bash
 . tests/platform/deploy/in-image.sh
+[ -z "${TELLS:-}" ] || echo "$*" | head -n 1 >>"$0.typed"
 case "$1 $2" in
 "node ls") [[ -z ${HANGS:-} || -e $0.hung ]] || { : >"$0.hung"; exec sleep 100; }
     [ -z "${LOST:-}" ] || { echo "The swarm does not have a leader." >&2; exit 1; }
@@ -68,7 +69,8 @@ case "$1 $2" in
     [ "${SILENT:-}" != a-task ] || { echo '[{"ID": "t1"}]'; exit 1; }
     [[ $* != *JobIteration* ]] || echo "1 complete" ;;
 "logs --tail") echo "$*" ;;
-"network inspect") [[ $* = *absent ]] || echo swarm ;;
+"network inspect") [[ $* != *Subnet*" ${SUBNET% *}" ]] || { echo "${SUBNET#* }"; exit; }
+    [[ $* = *absent ]] || echo swarm ;;
 "service update") echo "$*" >&2 ;;
 "stack deploy") printf '%s' "${DEPLOYED:-}" >&2; echo "planned: $HACTL_PLANNED"
     for word in "$@"; do [ ! -f "$word" ] || grep -m 1 ' hawser.HA_CLUSTER_ID' "$word"

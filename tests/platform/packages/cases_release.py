@@ -86,9 +86,9 @@ def reader_of(lab):
     return reader
 
 
-def on_engines(run, count, follow):
+def on_engines(run, count, follow, engine_args=""):
     release()
-    lab = engines.Engines(nodes=count, managers=count)
+    lab = engines.Engines(nodes=count, managers=count, engine_args=engine_args)
     try:
         engines.start(lab)
         lab.up_others()
@@ -120,27 +120,26 @@ def follow_swarm(lab, reader):
     first, second, _ = lab.nodes
     reader.form_swarm()
     sshd.start(lab, *lab.nodes)
-    reader.open("3.")
+    reader.open("3.", pages.BY_HAND)
     edit("PGPOOL_DEPLOY_MODE=global",  # without a routing mesh, each machine needs a gateway
          "PGPOOL_NUM_INIT_CHILDREN=16",
          *(f"{name}={value}" for name, value in stacks.WITHOUT_IPVS.items()))
     reader.type()
-    reader.open("4.")
+    reader.open("4.", pages.BY_HAND)
     reader.next_block("")  # a random password will do
     reader.type()
     for step in ("5.", "6.", "7."):
-        reader.open(step)
+        reader.open(step, pages.BY_HAND)
         reader.type()
     wait_said(reader, reader.next_block("").strip(), "SELECT 1")
-    reader.next_block("yaml")  # for an application's own stack
     wait_ready()
-    reader.open("8.")
+    reader.open("8.", pages.BY_HAND)
     reader.type()
     edit()
     reader.type()
     wait_ready()
     second.power_off()
-    reader.open("9.")
+    reader.open("9.", pages.BY_HAND)
     wait_said(reader, reader.next_block("").strip(), "No primary")
     edit()
     reader.type()

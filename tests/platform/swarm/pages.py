@@ -12,6 +12,7 @@ import lab as labs
 import sshd
 
 DEPLOYING = "docs/install/swarm.md"
+BY_HAND = "docs/install/swarm-by-hand.md"
 BACKUPS = "docs/guide/backup-and-recovery.md"
 UPGRADES = "docs/guide/upgrades.md"
 MEMBERS = "docs/guide/members.md"

@@ -5,6 +5,7 @@ import time
 
 from harness import check, only_full, read, scenario
 import extras
+import pages
 import sshd
 import stack as stacks
 from shared import (NEXT, app_logs_in, check_deploy_after_service_update, other, runs, task_ids,
@@ -16,10 +17,10 @@ from stack import APP, GATEWAY_PORT, NAME, USER, GatewayWriter, labs
 def a_stack_forms_and_writes_go_through_the_gateway(stack, note, _is_full):
     """One database a node, the declared one is the primary, standbys stream, Pgpool writes."""
     reader = stack.reader
-    reader.open("3.")
+    reader.open("3.", pages.BY_HAND)
     reader.edit(stack.variables())
     distribute = reader.next_block("")
-    reader.open("4.")
+    reader.open("4.", pages.BY_HAND)
     labs.write_private(f"{reader.dir}/password.txt", stacks.PASSWORD)
     reader.type()
     reader.type()
@@ -29,19 +30,18 @@ def a_stack_forms_and_writes_go_through_the_gateway(stack, note, _is_full):
     check(read(f"{stack.members[2].dir}/home/{NAME}-deploy/hawser.env") ==
           read(f"{reader.dir}/deploy/hawser.env"), "another manager lacks the file")
     begun = time.monotonic()
-    reader.open("5.")
+    reader.open("5.", pages.BY_HAND)
     said = reader.type()
     check("the primary accepts writes" in said and "for a failover" in said, said)
     check("non-zero" not in said, said)
-    reader.open("6.")
+    reader.open("6.", pages.BY_HAND)
     check("PostgreSQL" in reader.type(), "psql shows no version")
     note(f"from the check to the first answer through Pgpool: {time.monotonic() - begun:.1f} s")
-    reader.open("7.")
+    reader.open("7.", pages.BY_HAND)
     reader.type()
     stack.wait_replayed()
     wait_gateways(stack, stack.primary)
     reader.type()
-    reader.next_block("yaml")  # for an application's own stack
     stack.sql(stack.primary.ip, "CREATE TABLE first (a int)", port=GATEWAY_PORT, check_status=True)
     check(set(stack.tasks("database")) == {n.name for n in stack.members},
           f"one task a node: {stack.tasks('database')}")
@@ -318,7 +318,7 @@ def an_operator_asks_and_declares_by_the_script(stack, note, _is_full):
     check(refused.returncode != 0 and "n9: no node of this Swarm; allowed: " in refused.stderr,
           f"declare n9: {refused.stderr}")
     stack.reader.write_file(stack.variables())
-    stack.reader.open("8.", machines=[old, new, other(stack, old, new)])
+    stack.reader.open("8.", pages.BY_HAND, machines=[old, new, other(stack, old, new)])
     done = stack.reader.type()
     check(f"declared {new.ip}; write it into hawser.env too" in done, done)
     check(stack.writable() == [new], "it says so before the primary is open")
@@ -348,7 +348,7 @@ def a_lost_primary_waits_for_the_redeploy_then_comes_back_as_a_replica(stack, no
     labs.wait_for("reads at the read port",
                   lambda: stack.sql(third.ip, "SELECT 1", port=stacks.READ_PORT) == "1", 60)
     stack.reader.write_file(stack.variables())
-    stack.reader.open("9.", machines=[new, old, third])
+    stack.reader.open("9.", pages.BY_HAND, machines=[new, old, third])
     # More than two leases: what is not there by then does not come.
     labs.let_pass(max(0, 10 - (labs.boottime_ns() - off) / 1e9))
     check(not [a for a in writers.acks() if a.sent > off + 5_000_000_000],

@@ -13,9 +13,10 @@ def search_path(lab):
     if not os.path.exists(place):
         os.mkdir(place)
         labs.write_private(f"{place}/ssh", f"""#!/bin/sh
-exec ip netns exec {lab.switch} /usr/bin/ssh -F none -i {place}/key -o LogLevel=ERROR \\
-    -o UserKnownHostsFile={place}/known -o StrictHostKeyChecking=accept-new "$@"
+exec ip netns exec {lab.switch} /usr/bin/ssh -F {place}/config -i {place}/key -o LogLevel=ERROR \\
+    -o UserKnownHostsFile={place}/known "$@"
 """)
+        labs.write_private(f"{place}/config", "StrictHostKeyChecking accept-new\n")
         os.chmod(f"{place}/ssh", 0o755)
     return f"{place}:{os.environ['PATH']}"
 

@@ -1,0 +1,69 @@
+# shellcheck shell=bash
+# Part of deploy/hawser: the first deployment after `init` proves the backups and the notifications.
+#
+# The Docker config STACK_unproven exists until then, so an interrupted deployment goes on when it is repeated.
+# A stack that `init` has not prepared is deployed as it always was.
+# shellcheck disable=SC2154
+
+READY_SECONDS=120
+
+is_unproven() {
+    [ "$(docker config ls --filter "label=hawser.unproven=$STACK" --format '{{.Name}}' 2>/dev/null)" = \
+        "${STACK}_unproven" ]
+}
+mark_unproven() {
+    STACK=$stack is_unproven ||
+        docker config create --label "hawser.unproven=$stack" "${stack}_unproven" - <<<yes >/dev/null
+}
+
+# The agents begin both jobs by themselves. A job is asked for too, because one that has failed waits long.
+prove_backups() {
+    local said job
+    while see_status || true; [ -z "${seen[backups.drill.last_good]:-}" ]; do
+        if [ -n "${seen[backups.job.kind]:-}" ]; then
+            doing "waiting for the first backup and its drill"
+            meanwhile 1
+            continue
+        fi
+        job=(backups drill)
+        [ -n "${seen[backups.backup.last_good]:-}" ] || job=(backup)
+        doing "waiting for hactl ${job[*]}"
+        ! said=$(as_operator "${job[@]}" 2>&1) || continue
+        see_status || true
+        [ -n "${seen[backups.job.kind]:-}${seen[backups.drill.last_good]:-}" ] ||
+            die "the cluster serves, but no backup is proven: $said. Correct that, and repeat this command"
+    done
+    say "a backup was made, and restored in a drill"
+}
+
+prove_notifications() {
+    local said
+    doing "sending a test message"
+    said=$(as_operator notify test 2>&1) ||
+        die "the cluster serves, but the test message has not arrived: $said. Correct that, and repeat this command"
+    say "the test message was delivered"
+}
+
+prove_first_deployment() {
+    local until=$((SECONDS + READY_SECONDS))
+    is_unproven || return 0
+    doing "waiting for the standbys' copies"
+    until see_status || [[ $SECONDS -ge $until || $(count "$PRIMARY_IP" "$REPLICAS_IP" "${WITNESS_IPS:-}") -lt 3 ]]; do
+        meanwhile 1
+    done
+    [ -z "${HA_BACKUP:-}" ] || prove_backups
+    [ -z "${NOTIFY_SECRET:-}" ] || prove_notifications
+    docker config rm "${STACK}_unproven" >/dev/null
+    see_status || true
+    doing ''
+    cat <<END
+What is guaranteed now:
+  Failover:      ${seen[readiness.text]:-}
+  Commits:       ${seen[verdict.commits]:-}
+  Proven backup: ${seen[verdict.backup]:-}
+  Notifications: ${seen[verdict.told]:-}
+END
+    [ "${seen[declaration.sync]:-}" != on ] ||
+        echo "  While the standby is away, writes go on, and new commits are on the primary's disk alone."
+    say "next: $(me app add NAME)${HA_BACKUP:+, and then: $(me save FILE)}"
+}

@@ -1,0 +1,83 @@
+"""What `init` and its neighbours decide without an engine. The suite packages runs them on one."""
+import re
+
+import application
+import shipped
+from stack_files import RIGHT, hawser_on_a_swarm, read
+
+INIT = ("init", "--backup", "none", "--notify", "none")
+
+
+def init_knows_the_lines_of_the_shipped_file():
+    """Any other line there is the user's, and goes into the new file."""
+    known = re.search(r"^SHIPPED_LINES='([^']*)'", read("deploy/init.sh"), re.M)[1].split()
+    if known != [f"{name}={value}" for name, value in shipped.settings().items()]:
+        yield f"deploy/init.sh has {known}"
+
+
+def compose_has_the_starting_settings():
+    defaults = dict(re.findall(r"\$\{(\w+):-(\w+)\}(?! exec)", read("deploy/compose.yml")))
+    defaults |= re.findall(r"^ +(HA_GATEWAY_LOGINS): (\w+)$", read("deploy/compose.yml"), re.M)
+    for name, value in shipped.starting().items():
+        if defaults.get(name) != value:
+            yield f"{name} is {defaults.get(name)}, and the table has {value}"
+
+
+def an_application_gets_the_time_limits_of_the_manual():
+    if application.sysctls("deploy/apps.sh") != application.sysctls():
+        yield f"app add prints {application.sysctls('deploy/apps.sh')}"
+
+
+def init_refuses_other_answers_for_a_file_that_exists():
+    for text, more, wanted in (
+            ("HA_BACKUP=/mnt/a\n", (), "has another HA_BACKUP, and is never overwritten"),
+            ("NOTIFY_SECRET=mine\n", (), "has another NOTIFY_SECRET"),
+            ("HA_FAILOVER=auto\n", ("--failover", "declared"), "has another HA_FAILOVER"),
+            ("", ("--failover", "manual"), "allowed: auto, declared"),
+            ("", ("--notify", "ntfy.sh/hUsH"), "a URL, none, or a file of URLs")):
+        status, said = hawser_on_a_swarm(RIGHT + text, *INIT, *more)
+        if status != 1 or wanted not in said or "hUsH" in said:
+            yield f"{text}{more}: {status}: {said}"
+    if "--backup: only for init" not in (said := hawser_on_a_swarm(RIGHT, "deploy", *INIT[1:3])[1]):
+        yield said
+
+
+def the_stack_has_the_bounds_of_the_file():
+    text = RIGHT + "HAWSER_MEMORY=3gb\nHAWSER_LOG_SIZE=100MB\n"
+    said = hawser_on_a_swarm(text, "check", "--print")[1]
+    if f'memory: "{3 << 30}"' not in said or said.count(f'max-size: "{25 << 20}"') != 2:
+        yield said[-900:]
+    if re.search("memory:|max-size", said := hawser_on_a_swarm(RIGHT, "check", "--print")[1]):
+        yield f"a file without them: {said[-900:]}"
+    for line in ("HAWSER_MEMORY=4", "HAWSER_MEMORY=4MB", "HAWSER_MEMORY=1.5GB",
+                 "HAWSER_LOG_SIZE=100m"):
+        status, said = hawser_on_a_swarm(f"{RIGHT}{line}\n")
+        if status != 1 or f"{line}: allowed: a size" not in said:
+            yield f"{line}: {status}: {said}"
+
+
+def a_network_with_the_members_addresses_is_named_with_its_cure():
+    host = "PGPOOL_PUBLISH_MODE=host\n"
+    for text, subnets, status, wanted in (
+            ("", "ingress 192.0.2.0/28", 1, "docker network rm ingress"),
+            ("", "ingress 192.0.2.16/28", 0, "is valid"),
+            (host, "ingress 192.0.2.0/28", 0, "is valid"),
+            (host, "hawser_default 192.0.0.0/8", 1, "docker network rm hawser_default")):
+        got, said = hawser_on_a_swarm(RIGHT + text, SUBNET=subnets)
+        if got != status or wanted not in said:
+            yield f"{subnets}: {got}: {said}"
+
+
+def only_a_registrys_image_takes_the_login_along():
+    for image, has_login in ("hawser-database", False), ("192.0.2.1:5000/hawser-database", True):
+        said = hawser_on_a_swarm(f"{RIGHT}HAWSER_DATABASE_IMAGE={image}\n", "deploy", TELLS="1")[1]
+        calls = re.findall(r"^(?:service create|stack deploy) .*", said, re.M)
+        if len(calls) < 3 or {"--with-registry-auth" in call for call in calls} != {has_login}:
+            yield f"{image}: {calls}"
+
+
+CHECKS = (init_knows_the_lines_of_the_shipped_file, compose_has_the_starting_settings,
+          an_application_gets_the_time_limits_of_the_manual,
+          init_refuses_other_answers_for_a_file_that_exists, the_stack_has_the_bounds_of_the_file,
+          a_network_with_the_members_addresses_is_named_with_its_cure,
+          only_a_registrys_image_takes_the_login_along)
