@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Part of deploy/hawser: `app add`, which makes an application's role, database and secrets.
+# Part of deploy/hawser: `app add`, which makes an application's role, database and secrets, and `app password`.
 #
 # The labels of the password's secret are the only record of an application, so any copy of hawser.env deploys
 # it. They have the role's SCRAM verifier too: no manager can read a secret, and an interrupted run needs it.
@@ -123,6 +123,7 @@ END
 refuse_other_changes() {
     has_gateway pgpool || return 0
     find_witness
+    keep_restore_variables
     ask_plan ''
     [ -z "$is_blind" ] || no_answer
     [[ $(print_deployed) = "${kept%$'\n'}" && ${plan[restarts]:-pgpool}${plan[new]:-} = pgpool ]] ||
@@ -161,4 +162,16 @@ add_app() {
     } >&2
     doing ''
     print_app "$1"
+}
+
+# For a client outside the Swarm.
+print_app_password() {
+    words=(deploy) # the secrets that are in force
+    prepare >&2
+    grep -qxF -- "${STACK}_password_$1 $1" <<<"$apps" ||
+        die "app password: no such application; allowed: $(cut -d ' ' -f 2 <<<"${apps:-- none}" | xargs)"
+    begin_session --secret "source=${STACK}_password_$1,target=app,mode=0400"
+    doing ''
+    docker exec "$session" cat /run/secrets/app
+    echo
 }

@@ -37,13 +37,17 @@ is_restoring() {
     [ -z "${seen[restored]}${seen[is_restore_ignored]:-}" ]
 }
 
+keep_restore_variables() {
+    local name
+    for name in HA_RESTORE_FROM HA_RESTORE_TO HA_RESTORE_CLUSTER HA_RESTORE_TIMELINE; do
+        export "$name=${running[$name]:-}"
+    done
+}
+
 # Without these variables the tasks would restart, and found an empty cluster.
 keep_restore() {
-    local name
     if [ -z "$restore_to${HA_RESTORE_FROM:-}" ] && is_restoring; then
-        for name in HA_RESTORE_FROM HA_RESTORE_TO HA_RESTORE_CLUSTER HA_RESTORE_TIMELINE; do
-            export "$name=${running[$name]:-}"
-        done
+        keep_restore_variables
         restores=1
         say "note: the restore from $HA_RESTORE_FROM has not ended, and goes on" >&2
     fi
@@ -79,9 +83,11 @@ wait_restored() {
 }
 
 restore() {
+    local is_from_file=''
     [[ -n $from && -n $restore_to ]] ||
         die "restore --from REPOSITORY, with --time TIME, --lsn LSN or --latest"
     if [ -f "$from" ]; then
+        is_from_file=1
         prepare_restore_from_file
         [ -z "$(peek WITNESS_IPS)" ] || witness=1
     fi
@@ -96,4 +102,6 @@ restore() {
     deploy
     say "restoring; an interruption here does not stop it: $(me status)"
     wait_restored
+    [ -z "$is_from_file" ] ||
+        warn "that file leads to the former cluster's backups, and not to this one's; write a new one: $(me save FILE)"
 }

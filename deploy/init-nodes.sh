@@ -36,7 +36,7 @@ look_at_nodes() {
     end_if_faulty
     [ -z "$public" ] || warn "the ports ${PORT_DATABASE:-5432}, ${HA_PEER_PORT:-7420}, ${HA_HTTP_PORT:-8008} and" \
         "those of the gateways would be open on the public address of$public, and ufw does not close Docker's ports." \
-        "Before you deploy, set up the firewall of docs/install/swarm.md#firewall, or that of your provider"
+        "Before you deploy, set up the firewall of docs/install/swarm-by-hand.md#firewall, or that of your provider"
     [ -n "$lacking" ] || return 0
     for kind in $(gateways); do
         [ "$kind" != haproxy ] || kind=pgpool

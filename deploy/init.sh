@@ -164,6 +164,7 @@ bring_files() {
 with_draft() (
     trap end_trials EXIT
     local env_file=$draft words=(distribute)
+    scratch=$(mktemp -d "$scratch/draft.XXXXXX")
     read_variables
     end_if_faulty
     bring_images

@@ -175,7 +175,8 @@ load_release() {
     (cd "$here/.." && grep -E '  (hawser-.*\.tar\.gz|deploy/(hawser|starting-settings|.*\.sh))$' SHA256SUMS |
         sha256sum --check --quiet) >&2 ||
         die "the release files are damaged, and nothing was changed; copy them again"
-    for file in "$here"/../hawser-*.tar.gz; do
+    for file in "$here"/../hawser-{database,pgbouncer,pgpool}.tar.gz; do
+        [ -e "$file" ] || continue
         doing "loading ${file##*/}"
         docker load --quiet -i "$file"
     done
