@@ -22,12 +22,17 @@ markdown_extensions:
 
 nav:
   - Overview: index.md
+  - Start here:
+      - Install: install/swarm.md
+      - Connect your application: guide/applications.md
+      - Routine work: guide/maintenance.md
+      - When something is wrong: guide/problems.md
+      - Get data back: guide/get-data-back.md
   - Concepts: concepts.md
   - Limits: limits.md
-  - Install:
+  - Other ways to install:
       - Make the release files: install/release.md
-      - On Docker Swarm: install/swarm.md
-      - On Docker Swarm, by hand: install/swarm-by-hand.md
+      - The stack in detail: install/swarm-by-hand.md
       - On Debian: install/debian.md
       - With Compose: install/compose.md
       - From source: install/source.md
@@ -37,7 +42,6 @@ nav:
       - From Patroni or the official image: install/migrating.md
       - From migasfree-swarm: install/migasfree.md
   - Connect:
-      - Connect your application: guide/applications.md
       - Choose a gateway: guide/connections.md
       - Read fresh data on standbys: guide/fresh-reads.md
       - Use a floating address: install/vip-manager.md
@@ -61,7 +65,6 @@ nav:
       - Disk full and wraparound: guide/disk-full.md
       - Find the cause of lag: guide/lag.md
       - Add nodes, replace servers, change IP addresses: guide/members.md
-      - Reboot and restart: guide/maintenance.md
       - Shut down for a power cut: guide/power-cut.md
       - Upgrade: guide/upgrades.md
   - Back up and recover:

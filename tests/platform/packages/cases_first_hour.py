@@ -1,4 +1,5 @@
 """docs/install/swarm.md as a new user types it, from the release files on real engines."""
+from datetime import datetime, timezone
 import json
 import os
 import shlex
@@ -19,6 +20,16 @@ REGISTRY = f"{engines.NET}.1:5000"
 SAVED = "hawser-saved.tar.gz"
 RULE = "host all outsider all reject"
 IN_DATABASE = "docker exec -i $(docker ps -qf name=hawser_database) "
+
+
+def release_files():
+    make, enter = pages.blocks("2.", pages.DEPLOYING)[0][1].splitlines()
+    check(enter == f"cd build-release/{cases_release.NAME}", enter)
+    return cases_release.release(make)
+
+
+def on_engines(run, follow, engine_args=""):
+    cases_release.on_engines(run, 3, follow, engine_args, release_files())
 
 
 def refused(reader, command, *texts):
@@ -113,7 +124,7 @@ def add_application(lab, reader):
         f"{IN_DATABASE}hactl switchover {node.ip}")) for node in (lab.nodes[1], first)]
     check(during_add <= max(during_switchovers),
           f"{during_add} errors, and in switchovers {during_switchovers}")
-    check_logins(lab)
+    check_logins(lab, reader)
     return app
 
 
@@ -135,16 +146,47 @@ def errors_during(app, act):
     return results.count(None)
 
 
-def check_logins(lab):
+def check_logins(lab, reader):
     """Without TLS, as many drivers have it; and not into another application's database."""
     node = next(n for n in lab.nodes if n.docker("ps", "-qf", "name=hawser_pgpool").stdout)
-    gateway = node.docker("ps", "-qf", "name=hawser_pgpool").stdout.strip()
-    password = node.docker("exec", gateway, "cat", "/run/secrets/roles/.apps/Select.2").stdout
+    password = reader.shell("deploy/hawser app password Select.2 2>/dev/null").strip()
     for database, is_admitted in ("Select.2", True), ("shop", False):
         done = lab.client(labs.PSQL, "-Xw", "-h", node.ip, "-p", "9999", "-U", "Select.2", "-d",
                           database, "-c", "CREATE TABLE IF NOT EXISTS t ()", check=False,
                           env={**os.environ, "PGPASSWORD": password, "PGSSLMODE": "disable"})
         check((done.returncode == 0) == is_admitted, f"{database}: {done.stderr}")
+
+
+def do_routine_work(lab, reader):
+    reader.open("Typing hactl", pages.ROUTINE)
+    reader.functions = reader.next_block("")
+    reader.open("Changing a setting", pages.ROUTINE)
+    check("in force" in reader.type(), "the setting is not taken")
+    reader.open("Updating Hawser", pages.ROUTINE)
+    check("no task restarts" in reader.type(), "the same release restarts tasks")
+    for words in (f"hba add '{RULE}'", f"tags set {lab.nodes[1].name} dc=north"):
+        reader.shell(f"hactl {words}")
+
+
+def get_a_table_back(reader, app):
+    """It is one of Miniflux's own, and the last row is a moment old."""
+    keys = app.titles("/v1/api-keys", "description") | {app.add_key()}
+    reader.names |= {"2027-01-31T14:29:59+01:00": datetime.now(timezone.utc).isoformat(),
+                     "--table orders": "--table api_keys"}
+    reader.shell("hactl query -d shop -c 'DROP TABLE api_keys'")
+    reader.open("A dropped table", pages.RECOVERY, reader.machines)
+    reader.type()
+    reader.type()
+    check(app.titles("/v1/api-keys", "description") == keys, "rows are missing")
+
+
+def look_at_the_problem(reader):
+    for heading, texts in (("Look first", ["Writes work", "NOT READY for a failover"]),
+                           ("Look closer", ["PROBLEM", "n1"]), ("While you repair", ["muted"])):
+        reader.open(heading, pages.PROBLEMS, reader.machines)
+        said = reader.type()
+        check(all(text in said for text in texts), f"{heading}: {said}")
+        check(not reader.todo or "ev=" in reader.type(), "there is no log")
 
 
 def lose_the_primary(lab, reader, nas, app):
@@ -164,7 +206,7 @@ def lose_the_primary(lab, reader, nas, app):
 def lose_all_machines(lab, reader, app):
     """The new ones have other addresses, no image, and a fresh copy of the release files."""
     titles = app.titles()
-    reader.shell(f"{IN_DATABASE}hactl backup")
+    reader.shell("hactl backup")
     saved = shutil.move(f"{reader.dir}/{SAVED}", f"{lab.dir}/{SAVED}")
     for node in lab.nodes:
         node.reinstall()
@@ -173,21 +215,21 @@ def lose_all_machines(lab, reader, app):
     for node in lab.nodes:
         node.power_on()
     os.remove(f"{lab.dir}/ssh/known")
-    reader = cases_release.reader_of(lab)
+    reader = cases_release.reader_of(lab, release_files())
     shutil.move(saved, reader.dir)
     begin(lab, reader)
-    reader.open("After the loss of all machines", pages.BACKUPS)
+    reader.open("After the loss of all machines", pages.RECOVERY)
     said = reader.shell(reader.next_block("").strip(), seconds=1200)
     check("Restored:" in said, said)
     cases_release.wait_said(reader, "deploy/hawser status", "Ready for a failover")
     declared = reader.shell(f"{IN_DATABASE}hactl settings show")
-    check(all(text in declared for text in (RULE, "work_mem = 9MB", "dc = north")), declared)
+    check(all(text in declared for text in (RULE, "work_mem = 16MB", "dc = north")), declared)
     check(lines_of_file(reader)["HA_SYNC"] == "quorum", "the policy is another")
     lab.load_saved(lab.nodes[2], name="neighbours")
     app = neighbours.Miniflux(lab, reader.shell("deploy/hawser app add shop 2>/dev/null"),
                               lab.nodes[2])
     check(app.titles() == titles and app.write(), "the application lacks its data")
-    check_logins(lab)
+    check_logins(lab, reader)
 
 
 def first_hour(lab, reader, note):
@@ -198,13 +240,14 @@ def first_hour(lab, reader, note):
         prepare(lab, reader, nas)
         deploy(lab, reader, nas)
         app = add_application(lab, reader)
-        for words in (f"hba add '{RULE}'", "settings set work_mem=9MB", "tags set n2 dc=north"):
-            reader.shell(f"{IN_DATABASE}hactl {words}")
+        do_routine_work(lab, reader)
         save = step(reader, "6.")
         reader.shell(save)
         check(os.stat(f"{reader.dir}/{SAVED}").st_mode & 0o077 == 0, "others can read the file")
         refused(reader, save, "is not overwritten")
         note(f"Miniflux wrote again after {lose_the_primary(lab, reader, nas, app):.1f} s")
+        look_at_the_problem(reader)
+        get_a_table_back(reader, app)
         lose_all_machines(lab, reader, app)
     finally:
         lab.nodes.append(nas.node)
@@ -213,7 +256,7 @@ def first_hour(lab, reader, note):
 @only_full
 def three_commands_give_an_application_a_safe_cluster(run):
     """Then the primary's machine is lost, a table is dropped, and all machines are lost."""
-    cases_release.on_engines(run, 3, lambda lab, reader: first_hour(lab, reader, run.note))
+    on_engines(run, lambda lab, reader: first_hour(lab, reader, run.note))
 
 
 def awkward_swarm(lab, reader):
@@ -254,7 +297,7 @@ def awkward_swarm(lab, reader):
 @only_full
 def init_names_what_an_awkward_swarm_lacks_and_two_databases_outlast_one(run):
     """One manager, a public address, Swarm's pool on the machines' network, and a witness."""
-    cases_release.on_engines(run, 3, awkward_swarm)
+    on_engines(run, awkward_swarm)
 
 
 def without_ssh(lab, reader):
@@ -281,4 +324,4 @@ def without_ssh(lab, reader):
 
 @only_full
 def init_uses_a_registry_with_a_login_and_s3_from_a_manager_without_a_database(run):
-    cases_release.on_engines(run, 3, without_ssh, f"--insecure-registry {REGISTRY}")
+    on_engines(run, without_ssh, f"--insecure-registry {REGISTRY}")

@@ -20,12 +20,11 @@ IMAGES = ("hawser-database", "hawser-pgpool", "hawser-pgbouncer")
 COMPOSE = "docs/install/compose.md"
 
 
-def make(clone):
+def make(clone, command):
     builder = engines.Builder()
     try:
         engines.start(builder)
         builder.base_image("trixie")
-        command = pages.blocks("Making them", clones.RELEASE)[1][1].strip()
         path = f"{os.path.dirname(engines.BUILD_DOCKER)}:{os.environ['PATH']}"
         builder.wait_build(builder.begin(["env", f"PATH={path}", "bash", "-c",
                                           f"{command} --network host"], "release", cwd=clone), 2100)
@@ -34,19 +33,20 @@ def make(clone):
 
 
 @functools.cache
-def release():
+def release(command=""):
     """Their directory; the clone is gone. They are kept while only tests change."""
+    command = command or pages.blocks("Making them", clones.RELEASE)[1][1].strip()
     if engines.missing():
         raise Missing(engines.missing())
     engines.sweep()
-    place = f"{ROOT}/build/packages/release"
+    place = f"{ROOT}/build/packages/{'-'.join(['release', *command.split()[1:]])}"
     with tempfile.TemporaryDirectory(dir="/var/tmp") as room:
         clone = clones.clone(room)
         made_of = os.environ.get("DEB_BUILD_OPTIONS", "") + re.sub(
             r".*\ttests\n", "", labs.run("git", "-C", clone, "ls-tree", "HEAD").stdout)
         if read(f"{place}/made-of").strip() != made_of.strip():
             shutil.rmtree(place, ignore_errors=True)
-            make(clone)
+            make(clone, command)
             check(os.listdir(f"{clone}/build-release") == [NAME], "a part of the work is left")
             check(not labs.run("git", "-C", clone, "status", "--short").stdout, "the clone changed")
             shutil.move(f"{clone}/build-release", place)
@@ -78,21 +78,21 @@ def one_command_makes_the_release_files(run):
     check(not bare, f"the stack files want images that the release has not: {bare}")
 
 
-def reader_of(lab):
+def reader_of(lab, files):
     """A reader who has the release files in place of a clone."""
     reader = pages.Reader(lab, {" exec db": " exec -T db"})
     shutil.rmtree(f"{reader.dir}/deploy")
-    shutil.copytree(release(), reader.dir, dirs_exist_ok=True)
+    shutil.copytree(files, reader.dir, dirs_exist_ok=True)
     return reader
 
 
-def on_engines(run, count, follow, engine_args=""):
-    release()
+def on_engines(run, count, follow, engine_args="", files=None):
+    files = files or release()
     lab = engines.Engines(nodes=count, managers=count, engine_args=engine_args)
     try:
         engines.start(lab)
         lab.up_others()
-        follow(lab, reader_of(lab))
+        follow(lab, reader_of(lab, files))
     finally:
         lab.down(keep_logs=run.is_kept)
 

@@ -26,7 +26,7 @@ ADMIN = "admin:only-for-tests"
 
 
 def load_image(lab):
-    builder = engines.Builder()
+    builder = engines.Builder(f"{lab.prefix}x")  # its end removes the control groups of its prefix
     try:
         engines.start(builder)
         builder.base_image("trixie")
@@ -138,5 +138,8 @@ class Miniflux:
         made = self.ask("/v1/categories", "-d", json.dumps({"title": os.urandom(6).hex()}))
         return made and made["title"]
 
-    def titles(self):
-        return {category["title"] for category in self.ask("/v1/categories") or ()}
+    def add_key(self):
+        return self.ask("/v1/api-keys", "-d", '{"description": "the newest"}')["description"]
+
+    def titles(self, path="/v1/categories", field="title"):
+        return {row[field] for row in self.ask(path) or ()}

@@ -14,11 +14,15 @@ import sshd
 DEPLOYING = "docs/install/swarm.md"
 BY_HAND = "docs/install/swarm-by-hand.md"
 BACKUPS = "docs/guide/backup-and-recovery.md"
+ROUTINE = "docs/guide/maintenance.md"
+PROBLEMS = "docs/guide/problems.md"
+RECOVERY = "docs/guide/get-data-back.md"
 UPGRADES = "docs/guide/upgrades.md"
 MEMBERS = "docs/guide/members.md"
 SITES = "docs/guide/disaster-recovery.md"
 # A status may say "no primary" (1) or "not ready" (5); the scenarios look at its text.
-MAY_FAIL = {"deploy/hawser status": (1, 5), "hactl promote-cluster": (4,)}
+MAY_FAIL = {"deploy/hawser status": (1, 5), "hactl promote-cluster": (4,),
+            "hactl doctor": (1,)}
 
 
 def blocks(heading, document=DEPLOYING):

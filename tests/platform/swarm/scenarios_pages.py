@@ -25,7 +25,7 @@ def the_firewall_of_the_page_keeps_strangers_out(stack, _note, _is_full):
             check(reaches(member.exec, port), f"port {port} is closed to a member")
     stack.client("ip", "addr", "add", f"{STRANGER}/24", "dev", "br0")
     check_ports(True)
-    stack.reader.open("Firewall")
+    stack.reader.open("Firewall", pages.BY_HAND)
     rules = stack.reader.next_block("")
     node.exec("sh", "-ec", rules)
     check_ports(False)
@@ -61,8 +61,8 @@ def the_exporters_of_the_page_see_their_own_servers(stack, _note, _is_full):
 @only_full
 def hactl_is_typed_on_a_node_as_the_page_says(stack, _note, _is_full):
     stack.wait_ready()
-    stack.reader.open("Run hactl on a Swarm", "docs/guide/hactl.md")
-    said = stack.reader.shell(stack.reader.next_block(""))
+    stack.reader.open("Typing hactl", pages.ROUTINE)
+    said = stack.reader.shell(stack.reader.next_block("") + "hactl status")
     check("Ready for a failover" in said, said)
 
 

@@ -10,6 +10,10 @@ import re
 from statements import ROOT, read
 from suites import SUITES
 
+FIVE_PAGES = ("docs/install/swarm.md", "docs/guide/applications.md", "docs/guide/maintenance.md",
+              "docs/guide/problems.md", "docs/guide/get-data-back.md")
+FIRST_HOUR = ("tests/platform/packages/cases_first_hour.py", "tests/platform/swarm/pages.py")
+WORDS_MAX = 4000
 # (page, heading) -> the tests that run its commands, as suite/test.
 PARTS = {
     ("docs/guide/backup-and-recovery.md", "Point-in-time recovery (PITR)"): [
@@ -19,6 +23,9 @@ PARTS = {
         "swarm/a_dropped_table_comes_back_in_a_new_stack",
         "backup/a_dropped_table_is_restored_across_a_failover",
         "backup/a_hole_and_a_lost_repository_are_reported",
+    ],
+    ("docs/guide/maintenance.md", "Rebooting a node"): [
+        "swarm/a_drained_node_leaves_and_comes_back",
     ],
     ("docs/guide/upgrades.md", "A minor version"): [
         "swarm/an_image_is_built_anew_and_deployed",
@@ -93,3 +100,21 @@ def check_story():
     for (page, heading), tests in PARTS.items():
         text = read(page).partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
         yield from (f"{page}: {heading}: {fault}" for fault in check_part(text, tests))
+
+
+def check_five_pages():
+    """All that the owner of three machines must read is short, and a test types each command."""
+    source = "".join(map(read, FIRST_HOUR))
+    headings = re.findall(r'(?:\.open\(|step\(reader, |\()"([^"]+)"(?:\)|, pages\.|, \[)', source)
+    n_words = sum(len(read(page).split()) for page in FIVE_PAGES)
+    if n_words > WORDS_MAX:
+        yield f"they have {n_words} words; allowed: {WORDS_MAX}"
+    for page in FIVE_PAGES:
+        for section in read(page).split("\n## "):
+            heading = section.partition("\n")[0]
+            blocks = re.findall(r"^```(\w*)\n.*?^```$", section, re.M | re.S)
+            if re.search(r"\n\n    \S", re.sub(r"```.*?```", "", section, flags=re.S)):
+                yield f"{page}: {heading}: an indented block, which no test reads"
+            if "" in blocks and (page, heading) not in PARTS and not heading.startswith(
+                    tuple(headings)):
+                yield f"{page}: {heading}: no test types its commands"

@@ -217,7 +217,7 @@ def held_against_source(check):
 
 CHECKS = {"links": check_links, "paths": check_paths,
           "suites": check_suites, "tests": check_tests, "ten years": story.check_story,
-          "demo": check_demo,
+          "five pages": story.check_five_pages, "demo": check_demo,
           "entries": lambda: entries.check_entries(anchors(entries.PAGE)),
           "rules": check_rules,
           "offered sql": lambda: superuser_sql.check_offered(documents()),
