@@ -96,6 +96,7 @@ struct api_view {
     const char *restart_waits;         /* why hawser-node does not restart it; NULL = none */
     const char *restore_failure;       /* "" = none so far; NULL without HA_RESTORE_FROM */
     struct api_copy backup_copy;       /* of the job that runs on this member */
+    const char *backups_open_at;       /* the time of a copy on this member; NULL = none */
     struct api_declared declared;
     struct api_hooks hooks;
     const char *settings_problem;    /* why the agent leaves out a setting; NULL = it does not */

@@ -168,6 +168,7 @@ struct agent {
     struct agent_document *document;  /* document.c */
     struct agent_edit *edit;          /* document_edit.c; NULL = none is under way */
     struct agent_schedule *schedule;  /* schedule.c */
+    struct backup_open *backup_open;  /* backup_open.c */
     struct agent_diverged *diverged;  /* diverged.c */
     struct raft_offline *waiting_log; /* move_disk.c; NULL unless the core awaits a move */
     bool restarts_for_move;           /* move_http.c */
@@ -237,7 +238,8 @@ struct agent {
     size_t n_members;
     struct guides guides;
     uint64_t members_published; /* digest of those in the run directory's file */
-    size_t n_shunned;           /* expelled addresses that are left out of them */
+    bool is_address_published;
+    size_t n_shunned; /* expelled addresses that are left out of them */
 
     bool is_ending;
     bool is_closed;     /* the link and the servers are gone: the core gets no more events */

@@ -61,8 +61,8 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 		the role (default: POSTGRES\_USER, else postgres); query also takes *--username*
 
 	*-d*, *--database* NAME
-		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query also takes
-		*--dbname*
+		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query and
+		backups also take *--dbname*
 
 	Example: hactl doctor
 
@@ -574,10 +574,34 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 
 	Example: hactl backup *--full*
 
-*backups* [verify|drill|init|cancel]
+*backups* [verify|drill|init|cancel|open|dump|close]
 	List the backups. verify compares all checksums and looks for a hole in the WAL of all
 	timelines. drill restores the newest backup next to a member's data, checks it and removes
 	it. init starts again in a repository that was lost. cancel ends the job that runs.
+
+	open restores the data of *--time* as a read-only server without a port, on the member
+	where it is typed or on *--node*. It waits for as long as that takes, unless *--timeout*
+	is given. dump, typed on that member, writes a database or tables of it to standard
+	output, and exits with 1 if the dump is not whole. close removes the copy.
+
+	*--node* NODE
+		ask the agent of this member only
+
+	*--time* TIME
+		open: a time with its zone, such as 2027-01-31T14:29:59+01:00, or latest
+
+	*--idle* SECONDS
+		open: remove the copy after so long without a session (default 3600)
+
+	*--table* NAME
+		dump: only this table, as NAME or SCHEMA.NAME; may be repeated
+
+	*--format* plain|custom
+		dump: SQL for psql (default), or an archive for pg\_restore
+
+	*-d*, *--database* NAME
+		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query and
+		backups also take *--dbname*
 
 	Example: hactl backups drill
 
@@ -627,8 +651,8 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 		the role (default: POSTGRES\_USER, else postgres); query also takes *--username*
 
 	*-d*, *--database* NAME
-		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query also takes
-		*--dbname*
+		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query and
+		backups also take *--dbname*
 
 	Example: hactl reindex *--dry-run*
 
@@ -655,8 +679,8 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 		the role (default: POSTGRES\_USER, else postgres); query also takes *--username*
 
 	*-d*, *--database* NAME
-		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query also takes
-		*--dbname*
+		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query and
+		backups also take *--dbname*
 
 	*--format* DRIVER
 		libpq, psycopg, asyncpg, jdbc, npgsql or node; without it, a URI that most drivers read
@@ -817,8 +841,8 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 		the role (default: POSTGRES\_USER, else postgres); query also takes *--username*
 
 	*-d*, *--database* NAME
-		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query also takes
-		*--dbname*
+		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query and
+		backups also take *--dbname*
 
 	Example: hactl query *-r* replica *-c* 'SELECT pg\_catalog.now()'
 

@@ -73,6 +73,7 @@ TESTS = {
                   "gateway switchovers_cost_no_error"],
     "readers": ["gateway readers_serve_reads_follow_a_failover_and_become_voters"],
     "backup and restore": ["backup a_dropped_table_is_restored_across_a_failover"],
+    "a table from the backups": ["backup a_dropped_table_comes_back_as_the_manual_says"],
     "restore drill": [
         "backup a_drill_leaves_a_younger_tablespace_and_the_paths_of_settings_alone"],
     "major upgrade": ["upgrade three_members_are_upgraded_under_a_writer"],

@@ -12,7 +12,7 @@
 #include "tools/habackup/cases.h"
 #include "tools/habackup/driver.h"
 #include "tools/habackup/process.h"
-#include "tools/habackup/recovery.h"
+#include "tools/habackup/reading.h"
 #include "tools/habackup/session.h"
 
 #define RELATIONS_SHOWN_MAX 200
@@ -203,20 +203,15 @@ diverged_open(const struct task *task, struct err *said)
     r.read_timeline = (uint32_t)cases_number(summary, "timeline");
     const bool is_saved = json_is_true(json_object_get(summary, "is_saved"));
     const char *why = cases_text(summary, is_saved ? "why_no_data" : "obstacle");
-    int rc = is_saved && r.major != 0 ? recovery_read(&r, said)
-                                      : err_set(said,
-                                                HA_ENOTFOUND,
-                                                "case %s has no data directory: %s",
-                                                task->arguments[0],
-                                                why[0] != '\0' ? why : "only WAL was kept");
+    const int rc = is_saved && r.major != 0 ? recovery_read(&r, said)
+                                            : err_set(said,
+                                                      HA_ENOTFOUND,
+                                                      "case %s has no data directory: %s",
+                                                      task->arguments[0],
+                                                      why[0] != '\0' ? why : "only WAL was kept");
 
     json_decref(summary);
-    if (rc == HA_OK) {
-        print_row(json_pack("{s:s, s:s}", "socket_dir", r.scratch, "user", task->user));
-        (void)fflush(stdout);
-        rc = process_finish(&r.server, NULL, said);
-    }
-    return rc == HA_OK ? err_set(said, HA_OK, "the server was stopped") : rc;
+    return rc == HA_OK ? reading_serve(&r, 0, said) : rc;
 }
 
 /* ---- archive ---- */

@@ -82,8 +82,8 @@ driver_archive_get(const struct task *task, struct err *err)
     return process_become(argv, err);
 }
 
-int
-driver_fetch(const struct task *task)
+static int
+fetch_archived(const struct task *task)
 {
     const char *const argv[] = {TOOL, "archive-get", task->arguments[0], task->arguments[1], NULL};
     struct process p = {0};
@@ -94,6 +94,29 @@ driver_fetch(const struct task *task)
         return 0;
     }
     return p.status == NOT_IN_ARCHIVE ? NOT_IN_ARCHIVE : ENDS_RECOVERY;
+}
+
+/* A member keeps all WAL that is not archived. A segment that has lost its name meanwhile may be
+ * overwritten, but the archive has that one by then. */
+int
+driver_fetch(const struct task *task)
+{
+    char live[2 * TASK_PATH_MAX];
+    const char *const argv[] = {"cp", live, task->arguments[1], NULL};
+    const int status = fetch_archived(task);
+    struct err err = {0};
+
+    if (status != NOT_IN_ARCHIVE || task->pgdata[0] == '\0') {
+        return status;
+    }
+    (void)PATH_FORMAT(live, "%s/pg_wal/%s", task->pgdata, task->arguments[0]);
+    const bool is_copied = access(live, F_OK) == 0 && process_run(argv, NULL, &err) == HA_OK;
+
+    if (access(live, F_OK) == 0) {
+        return is_copied ? 0 : err.code != HA_OK ? ENDS_RECOVERY : NOT_IN_ARCHIVE;
+    }
+    (void)unlink(task->arguments[1]);
+    return strstr(task->arguments[0], ".history") != NULL ? NOT_IN_ARCHIVE : fetch_archived(task);
 }
 
 /* ---- backups ---- */
@@ -334,14 +357,12 @@ driver_archived_at(const struct catalog *c, const char *name, int64_t *out_s, st
     return rc;
 }
 
-/* A drill is nice to the server beside it. Any other restore has the node to itself. */
-static void
-use_all_processors(void)
+void
+driver_use_all_processors(void)
 {
     cpu_set_t own;
 
-    if (getenv("PGBACKREST_PROCESS_MAX") == NULL && getpriority(PRIO_PROCESS, 0) <= 0 &&
-        sched_getaffinity(0, sizeof own, &own) == 0) {
+    if (getenv("PGBACKREST_PROCESS_MAX") == NULL && sched_getaffinity(0, sizeof own, &own) == 0) {
         const int n = CPU_COUNT(&own);
 
         option_set("PROCESS_MAX", "%d", n < RESTORE_PROCESSES_MAX ? n : RESTORE_PROCESSES_MAX);
@@ -399,7 +420,10 @@ driver_restore(const char *label,
     for (size_t i = 0; i < HA_COUNT_OF(UNSAFE); i++) {
         option_set(UNSAFE[i], "%s", "");
     }
-    use_all_processors();
+    /* A drill is nice to the server beside it. A new cluster or standby has the node to itself. */
+    if (getpriority(PRIO_PROCESS, 0) <= 0) {
+        driver_use_all_processors();
+    }
     option_set("PG1_PATH", "%s", into);
     option_set("TABLESPACE_MAP_ALL", "%s", tablespaces == NULL ? "" : tablespaces);
     if (progress_run(argv, confine, err) != HA_OK) {

@@ -19,8 +19,8 @@ int driver_archive_push(const struct task *task, struct err *err) HA_MUST_CHECK;
 int driver_archive_get(const struct task *task, struct err *err) HA_MUST_CHECK;
 int driver_serve(const struct task *task, struct err *err) HA_MUST_CHECK;
 
-/* archive-get for a recovery that must not take an error for the end of the archive. Returns the
- * exit status. */
+/* archive-get for a recovery that must not take an error for the end of the archive. With
+ * task->pgdata, what the archive lacks comes from that server. Returns the exit status. */
 int driver_fetch(const struct task *task);
 
 /* Makes the cluster's place in the repository, or adapts it to a new major version. */
@@ -57,6 +57,9 @@ int driver_archived_at(const struct catalog *c, const char *name, int64_t *out_s
 
 /* All later calls leave the locks and the spool of a live server alone. */
 void driver_work_in(const char *locks, const char *spool);
+
+/* For a restore of low priority that somebody waits for. */
+void driver_use_all_processors(void);
 
 /* Only the files. Tablespaces go below `tablespaces`, or with NULL to where they were. */
 int driver_restore(const char *label,

@@ -26,6 +26,7 @@
 #define SEGMENT_SIZE "Bytes per WAL segment:"
 #define PREPARED "max_prepared_xacts setting:"
 #define LOCKS "max_locks_per_xact setting:"
+#define REDO_DONE "redo done at "
 #define SPARE 100
 #define PORT "5432" /* only a part of the socket's name */
 
@@ -108,9 +109,10 @@ recovery_open(struct recovery *r, struct err *err)
                    sizeof r->scratch,
                    "%s/%s",
                    r->task->run_dir,
-                   r->read_timeline != 0 ? "diverged"
-                   : r->is_disposable    ? "drill"
-                                         : "restore");
+                   r->is_opened            ? "open"
+                   : r->read_timeline != 0 ? "diverged"
+                   : r->is_disposable      ? "drill"
+                                           : "restore");
     recovery_empty(r->scratch);
     memset(&confine, 0, sizeof confine);
     r->confine = &confine;
@@ -217,11 +219,16 @@ add_recovery(const struct recovery *r, struct command_line *line)
 
     ENSURE(readlink("/proc/self/exe", self, sizeof self - 1) > 0, "a program knows its path");
     add(line,
-        "--restore_command=test ! -e '%s/%%f' && '%s' --repository=%s --cluster=%s fetch %%f %%p",
+        "--restore_command=test ! -e '%s/%%f' && '%s' --repository=%s --cluster=%s --pgdata='%s'"
+        " fetch %%f %%p",
         r->scratch,
         self,
         task->repository,
-        r->catalog->cluster);
+        r->catalog->cluster,
+        r->is_opened ? task->pgdata : "");
+    if (r->is_opened) {
+        add(line, "--log_min_messages=log"); /* for REDO_DONE */
+    }
     /* "latest" would stop at a number that no timeline has (decision 10). */
     if (r->catalog->n_history > 1) {
         add(line, "--recovery_target_timeline=%u", (unsigned)r->catalog->history[0].timeline);
@@ -339,6 +346,11 @@ replay(struct recovery *r, char location[TASK_PATH_MAX], struct err *err)
     if (!(tablespace_failed(log, location) && !confine_allows(r->confine, location)) &&
         !tablespace_stray(r->data, r->confine, false, location)) {
         location[0] = '\0';
+    }
+    const char *end = strstr(log, REDO_DONE);
+
+    if (end == NULL || sscanf(end, REDO_DONE "%17[0-9A-F/]", r->last_record) != 1) {
+        r->last_record[0] = '\0';
     }
     free(log);
     return rc != HA_OK || is_standby ? rc : err_set(err, HA_EFAILED, "the server was stopped");

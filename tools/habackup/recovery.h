@@ -8,6 +8,7 @@
 #ifndef HA_HABACKUP_RECOVERY_H
 #define HA_HABACKUP_RECOVERY_H
 
+#include "base/lsn.h"
 #include "tools/habackup/catalog.h"
 #include "tools/habackup/process.h"
 #include "tools/habackup/task.h"
@@ -21,11 +22,13 @@ struct recovery {
     bool is_target_excluded; /* it stops before the target, not after it */
     bool is_unprivileged;    /* task->user is no superuser */
     bool is_disposable;      /* nothing is synced */
+    bool is_opened;          /* for restore_open(): WAL also comes from task->pgdata */
     uint32_t read_timeline;  /* recovery_read(): the one that it follows; else 0 */
 
     struct confine *confine;
     unsigned long max_prepared; /* what the server was started with */
     unsigned long max_locks;
+    char last_record[LSN_TEXT_MAX]; /* is_opened: where a server that has failed ran out of WAL */
     struct process server;
     char scratch[TASK_PATH_MAX]; /* with its socket */
 };

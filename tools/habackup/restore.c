@@ -5,17 +5,21 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
+#include <time.h>
 
 #include "agent/postgres/wal/pg_wal.h"
 #include "base/lsn.h"
 #include "base/path.h"
+#include "base/system/small_file.h"
 #include "base/system/timestamp.h"
 #include "tools/habackup/driver.h"
+#include "tools/habackup/reading.h"
 #include "tools/habackup/recovery.h"
 #include "tools/habackup/repository.h"
 #include "tools/habackup/tablespace.h"
 #include "tools/habackup/timeline.h"
 
+#define HISTORY_MAX (1 << 20)
 #define SPARE_BYTES (1ULL << 30) /* for replayed WAL, and for the server that shares the disk */
 
 static const char REACHED_SQL[] =
@@ -35,6 +39,12 @@ static const char BEFORE_LAST_COMMIT_SQL[] =
     " 'YYYY-MM-DD HH24:MI:SS.USOF'), 'recovery_target=immediate')";
 static const char NEXT_RECORD_SQL[] = "SELECT 'recovery_target_lsn=' || pg_last_wal_replay_lsn()";
 
+static const char END_SQL[] = "SELECT pg_last_wal_replay_lsn()";
+static const char LAST_COMMIT_SQL[] =
+    "SELECT coalesce(to_char(pg_last_xact_replay_timestamp(), 'YYYY-MM-DD\"T\"HH24:MI:SS.USOF'),"
+    " 'the backup')";
+static const char TIMELINE_SQL[] = "SELECT left(pg_walfile_name(pg_current_wal_insert_lsn()), 8)";
+
 /* The operator's query may call anybody's functions, so it is not a superuser's. */
 #define READER "hawser_drill"
 static const char READER_SQL[] =
@@ -53,6 +63,9 @@ struct plan {
     const struct catalog_backup *backup;
     struct catalog_walk walk;
     uint32_t known_timeline; /* a drill's, for where a restore would ask; else 0 */
+    const char *tablespaces; /* the directory that takes them; NULL = they go where they were */
+    bool is_opened;          /* as in struct recovery */
+    bool is_at_end;          /* is_opened: the WAL has no commit after the time */
 };
 
 /* PostgreSQL reads its settings before it knows the names of time zones, so the time is in UTC. */
@@ -116,19 +129,63 @@ check_major(const struct task *task, const struct catalog_backup *backup, struct
                                             major);
 }
 
+/* Backups from before a major upgrade cannot be opened. */
 static int
-refuse_too_early(const struct catalog *c, struct err *err)
+refuse_outside(const struct catalog *c, struct err *err)
 {
+    const struct catalog_backup *oldest = c->backups;
+    char from[TIMESTAMP_MAX];
+    char to[TIMESTAMP_MAX];
+
+    while (oldest->major != c->backups[c->n_backups - 1].major) {
+        oldest++;
+    }
+    timestamp_format(oldest->stop_s + 1, from);
+    timestamp_format((int64_t)time(NULL), to);
+    return err_set(err,
+                   HA_ENOTFOUND,
+                   "no backup leads to that time; the backups reach from %s to now, %s",
+                   from,
+                   to);
+}
+
+static int
+refuse_too_early(const struct plan *p, struct err *err)
+{
+    const struct catalog *c = &p->catalog;
     char at[TIMESTAMP_MAX];
     char lsn[LSN_TEXT_MAX];
 
     if (c->n_backups == 0) {
         return err_set(err, HA_ENOTFOUND, "cluster %s has no backup", c->cluster);
     }
+    if (p->is_opened) {
+        return refuse_outside(c, err);
+    }
     timestamp_format(c->backups[0].stop_s + 1, at);
     lsn_format(c->backups[0].stop_lsn, lsn);
     return err_set(
         err, HA_ENOTFOUND, "no backup leads to the target; the oldest ends at %s, %s", at, lsn);
+}
+
+/* The archive may not have the history of a new timeline yet. */
+static int
+follow_member(const struct task *task,
+              const struct catalog_backup *newest,
+              uint32_t timeline,
+              struct catalog *c,
+              struct err *err)
+{
+    static char history[HISTORY_MAX];
+    char name[PG_HISTORY_NAME_MAX];
+
+    pg_history_name(timeline, name);
+    if (small_file_read(history, sizeof history, "%s/pg_wal/%s", task->pgdata, name) <= 0) {
+        return driver_list_archive(c, newest, timeline, err);
+    }
+    return driver_list_archive(c, newest, 0, err) == HA_OK
+               ? catalog_read_history(c, timeline, history, err)
+               : err->code;
 }
 
 /* Reads the history of the timeline that was asked for, or of the one that has the target. */
@@ -141,6 +198,9 @@ follow_timeline(const struct task *task,
     struct catalog *c = &p->catalog;
     uint32_t timeline = (uint32_t)strtoul(task->timeline, NULL, 10);
 
+    if (p->is_opened) {
+        return follow_member(task, newest, timeline, c, err);
+    }
     if (task->conninfo[0] != '\0') {
         return driver_list_archive(c, newest, timeline, err);
     }
@@ -171,9 +231,12 @@ make_plan(const struct task *task, const char *target, struct plan *p, struct er
         return err->code;
     }
     const struct catalog_backup *newest = catalog_before(c, p->target);
+    const bool is_future =
+        p->target.before_s != CATALOG_LATEST.before_s && p->target.before_s > time(NULL);
 
-    if (newest == NULL) {
-        return refuse_too_early(c, err);
+    if (newest == NULL ||
+        (p->is_opened && (is_future || newest->major != c->backups[c->n_backups - 1].major))) {
+        return refuse_too_early(p, err);
     }
     if (check_major(task, newest, err) != HA_OK || follow_timeline(task, newest, p, err) != HA_OK) {
         return err->code;
@@ -186,7 +249,7 @@ make_plan(const struct task *task, const char *target, struct plan *p, struct er
         p->backup = catalog_choose(c, p->target);
     }
     if (p->backup == NULL) {
-        return refuse_too_early(c, err);
+        return refuse_too_early(p, err);
     }
     p->walk = catalog_walk(c, p->backup, 0);
     return HA_OK;
@@ -224,8 +287,18 @@ refuse_too_late(const struct plan *p, struct err *err)
                    (unsigned)p->catalog.newest_timeline);
 }
 
+/* PostgreSQL fails if no commit follows the time. The member's WAL grows meanwhile, and may have a
+ * later commit by now, so the next server stops at the last record that this one has seen. */
 static int
-recover(const struct plan *p, struct recovery *r, const char *tablespaces, struct err *err)
+stop_at_end(struct plan *p, struct recovery *r, struct err *err)
+{
+    (void)snprintf(p->setting, sizeof p->setting, "recovery_target_lsn=%s", r->last_record);
+    p->is_at_end = true;
+    return recovery_run(r, err);
+}
+
+static int
+recover(struct plan *p, struct recovery *r, struct err *err)
 {
     const bool is_beyond = p->target.lsn != UINT64_MAX && p->target.lsn >= p->walk.end_lsn;
 
@@ -241,13 +314,16 @@ recover(const struct plan *p, struct recovery *r, const char *tablespaces, struc
 
     if (recovery_open(r, err) != HA_OK ||
         driver_restore(
-            p->backup->label, r->data, tablespaces, is_founding ? NULL : r->confine, err) !=
+            p->backup->label, r->data, p->tablespaces, is_founding ? NULL : r->confine, err) !=
             HA_OK) {
         return err->code;
     }
     const int rc = recovery_run(r, err);
 
     if (rc != HA_OK && strstr(err->text, "before configured recovery target") != NULL) {
+        if (p->is_opened && r->last_record[0] != '\0') {
+            return stop_at_end(p, r, err);
+        }
         return p->walk.has_hole ? refuse_hole(p, err) : refuse_too_late(p, err);
     }
     return rc;
@@ -293,7 +369,7 @@ recover_again(struct plan *p, struct recovery *r, const char *target_sql, struct
     free(setting);
     tablespace_each(r->data, r->major, recovery_empty);
     recovery_empty(r->data);
-    return recover(p, r, NULL, err);
+    return recover(p, r, err);
 }
 
 /* Recovery to a time ends before the next commit, and if that is of a DROP DATABASE, its work is
@@ -331,7 +407,7 @@ restore_primary(const struct task *task, struct err *said)
     struct recovery r = {.task = task, .data = task->into};
 
     repository_choose_given();
-    if (make_plan(task, task->target, &p, said) != HA_OK || recover(&p, &r, NULL, said) != HA_OK ||
+    if (make_plan(task, task->target, &p, said) != HA_OK || recover(&p, &r, said) != HA_OK ||
         (p.target.before_s != CATALOG_LATEST.before_s &&
          stop_at_last_commit(&p, &r, said) != HA_OK)) {
         return said->code;
@@ -362,7 +438,7 @@ restore_standby(const struct task *task, struct err *said)
     if (p.backup->has_bad_pages) {
         return err_set(said, HA_ECORRUPT, "%s has pages with wrong checksums", p.backup->label);
     }
-    if (recover(&p, &r, NULL, said) != HA_OK) {
+    if (recover(&p, &r, said) != HA_OK) {
         return said->code;
     }
     return err_set(said, HA_OK, "backup %s, replayed to %s", p.backup->label, task->lsn);
@@ -427,16 +503,107 @@ restore_drill(const struct task *task, struct err *said)
     p.known_timeline = (uint32_t)strtoul(task->timeline, NULL, 10);
     (void)PATH_FORMAT(data, "%s/data", task->into);
     (void)PATH_FORMAT(tablespaces, "%s/tablespaces", task->into);
+    p.tablespaces = tablespaces;
     recovery_empty(task->into);
     int rc = make_plan(&of_archive, "latest", &p, said);
 
     rc = rc == HA_OK ? check_room(task, p.backup, said) : rc;
-    rc = rc == HA_OK ? recover(&p, &r, tablespaces, said) : rc;
+    rc = rc == HA_OK ? recover(&p, &r, said) : rc;
     if (rc == HA_OK) {
         rc = recovery_check(&r, said);
         rc = rc == HA_OK && task->sql[0] != '\0' ? ask_own_question(&r, said) : rc;
         rc = finish(&p, &r, rc, said);
     }
+    recovery_empty(task->into);
+    return rc;
+}
+
+/* ---- a copy to read ---- */
+
+/* WAL that ends before the time has all commits only if the primary has no more. */
+static int
+check_end(const struct plan *p, const struct recovery *r, struct err *err)
+{
+    uint64_t primary_lsn = 0;
+    uint64_t end_lsn = 0;
+    char *end = NULL;
+    char *last_commit = NULL;
+    int rc = recovery_ask(r, "template1", END_SQL, &end, err);
+
+    (void)pg_lsn_parse(r->task->lsn, &primary_lsn);
+    if (rc == HA_OK &&
+        (primary_lsn == 0 || !pg_lsn_parse(end, &end_lsn) || end_lsn < primary_lsn)) {
+        rc = recovery_ask(r, "template1", LAST_COMMIT_SQL, &last_commit, err);
+    }
+    if (last_commit != NULL && p->walk.has_hole) {
+        rc = err_set(err,
+                     HA_ENOTFOUND,
+                     "the archive lacks %s; allowed: a time before %s",
+                     p->walk.missing,
+                     last_commit);
+    } else if (last_commit != NULL) {
+        rc = err_set(err,
+                     HA_ENOTFOUND,
+                     "this member %s; allowed: a time before %s, latest for all that it has, or "
+                     "this time on the primary",
+                     primary_lsn == 0 ? "knows no primary, and may lack the newest WAL"
+                                      : "lacks the newest WAL",
+                     last_commit);
+    }
+    free(end);
+    free(last_commit);
+    return rc;
+}
+
+/* A standby that paused at the time would keep the locks of the very DROP that is to be undone. So
+ * the copy is promoted, which ends that transaction, and becomes a standby of nobody afterwards. */
+static int
+make_copy(struct plan *p, struct recovery *r, struct err *said)
+{
+    char prepared[2 * TASK_PATH_MAX];
+    char *timeline = NULL;
+
+    if (recover(p, r, said) != HA_OK) {
+        return said->code;
+    }
+    if (p->is_at_end && check_end(p, r, said) != HA_OK) {
+        return finish(p, r, said->code, said);
+    }
+    if (p->target.before_s != CATALOG_LATEST.before_s && stop_at_last_commit(p, r, said) != HA_OK) {
+        return said->code;
+    }
+    const int rc = finish(p, r, recovery_ask(r, "template1", TIMELINE_SQL, &timeline, said), said);
+
+    r->read_timeline = timeline == NULL ? 0 : (uint32_t)strtoul(timeline, NULL, 16);
+    free(timeline);
+    /* Prepared transactions have locks too. Without their files they count as aborted. */
+    (void)PATH_FORMAT(prepared, "%s/pg_twophase", r->data);
+    recovery_empty(prepared);
+    return rc;
+}
+
+int
+restore_open(const struct task *task, struct err *said)
+{
+    static struct plan p;
+    char data[TASK_PATH_MAX];
+    char tablespaces[TASK_PATH_MAX];
+    struct recovery r = {.task = task, .data = data, .is_disposable = true, .is_opened = true};
+
+    (void)PATH_FORMAT(data, "%s/data", task->into);
+    (void)PATH_FORMAT(tablespaces, "%s/tablespaces", task->into);
+    p.tablespaces = tablespaces;
+    p.is_opened = true;
+    recovery_empty(task->into);
+    repository_choose_given();
+    driver_use_all_processors();
+    int rc = make_plan(task, task->target, &p, said);
+
+    rc = rc == HA_OK ? check_room(task, p.backup, said) : rc;
+    rc = rc == HA_OK ? make_copy(&p, &r, said) : rc;
+    rc = rc == HA_OK ? recovery_read(&r, said) : rc;
+    rc =
+        rc == HA_OK ? reading_serve(&r, (unsigned)strtoul(task->arguments[0], NULL, 10), said) : rc;
     recovery_empty(task->into);
     return rc;
 }

@@ -1,5 +1,5 @@
 /*
- * restore.h - the three uses of a backup: a new cluster, a standby, and a drill.
+ * restore.h - the uses of a backup: a new cluster, a standby, a drill, and a copy to read.
  *
  * Each writes into `said` what came of it, also after HA_OK.
  */
@@ -17,5 +17,9 @@ int restore_standby(const struct task *task, struct err *said) HA_MUST_CHECK;
 
 /* Restores the newest backup and all later WAL below task->into, checks it, and removes it. */
 int restore_drill(const struct task *task, struct err *said) HA_MUST_CHECK;
+
+/* Restores task->target below task->into, serves it read-only until it has had no session for the
+ * seconds of the argument, and removes it. task->lsn is the primary's position, or 0/0. */
+int restore_open(const struct task *task, struct err *said) HA_MUST_CHECK;
 
 #endif

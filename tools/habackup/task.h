@@ -22,9 +22,9 @@ struct task {
     const char *user;
     const char *database;
     const char *timeline; /* the cluster's newest */
-    const char *lsn;      /* verify: the archive has all before it; clone: replay goes so far */
-    const char *keep;     /* full backups, or days with a d; "" = not set */
-    const char *into;     /* the directory that is made */
+    const char *lsn;  /* verify: all before it is archived; clone: the goal; open: the primary's */
+    const char *keep; /* full backups, or days with a d; "" = not set */
+    const char *into; /* the directory that is made */
     const char *target;   /* latest, a time or an LSN */
     const char *conninfo; /* clone: the server that has the newest WAL */
     const char *sql;      /* drill */

@@ -145,6 +145,21 @@ find_waiting_restart(const struct finder *f)
 }
 
 void
+find_open_backups(const struct finder *f)
+{
+    const char *time = f->picture->view->backups_open_at;
+    char command[128];
+
+    if (time != NULL) {
+        (void)snprintf(command, sizeof command, "hactl backups close --node %s", address_of(f));
+        finding_advise(
+            finding_add(f, address_of(f), "The backups are open on %s, at %s", name_of(f), time),
+            "The copy goes by itself when nobody uses it, or with:",
+            command);
+    }
+}
+
+void
 find_refused_secret(const struct finder *f)
 {
     const char *fault = f->picture->view->secrets_fault;

@@ -9,6 +9,7 @@
 #include "agent/api/backup/backup_pages.h"
 #include "agent/core/backup/backup_step.h"
 #include "agent/postgres/backup/pg_backup.h"
+#include "agent/shell/backup/backup_open.h"
 #include "agent/shell/backup/backup_run.h"
 #include "agent/shell/http/audit.h"
 #include "agent/shell/journal.h"
@@ -482,6 +483,7 @@ on_timer(uv_timer_t *timer)
         return;
     }
     picture_make(&picture, &view);
+    backup_open_tidy(agent);
     run_server(agent);
     run_job(agent, &picture);
     if (backup_may_lead(&picture) && !b->is_proposing) {

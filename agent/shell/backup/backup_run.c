@@ -62,6 +62,12 @@ backup_run_drill_path(const struct config *config, char out[BACKUP_DRILL_PATH_MA
     (void)path_format(out, BACKUP_DRILL_PATH_MAX, "%s/hawser-drill", config->backup.drill_dir);
 }
 
+void
+backup_run_open_path(const struct config *config, char out[BACKUP_DRILL_PATH_MAX])
+{
+    (void)path_format(out, BACKUP_DRILL_PATH_MAX, "%s/hawser-open", config->backup.drill_dir);
+}
+
 static int
 make_drill_directory(const struct config *c, const char *path, struct err *err)
 {
@@ -155,8 +161,8 @@ start(struct backup_run *run, const struct backup_order *order, struct err *err)
     char numbers[4][24];
     char lsn[LSN_TEXT_MAX];
 
-    backup_run_drill_path(c, drill);
-    if (strncmp(order->verb, "drill", strlen("drill")) == 0 &&
+    (order->is_of_open ? backup_run_open_path : backup_run_drill_path)(c, drill);
+    if ((order->is_of_open || text_begins(order->verb, "drill")) &&
         make_drill_directory(c, drill, err) != HA_OK) {
         return err->code;
     }
@@ -174,6 +180,7 @@ start(struct backup_run *run, const struct backup_order *order, struct err *err)
         "--port", numbers[1], "--user", c->superuser, "--database", c->database,
         "--timeline", numbers[3], "--lsn", lsn, "--keep", c->backup.plan.keep,
         "--into", drill, "--sql", c->backup.drill_sql, "--cases", cases,
+        "--target", order->target != NULL ? order->target : "",
         "--primary", job->primary, "--primary-pgdata", job->pgdata,
         "--primary-run-dir", job->run_dir,
         "--listen", c->listen, "--tls-port", numbers[2], order->verb, order->argument, NULL};

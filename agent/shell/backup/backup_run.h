@@ -30,6 +30,8 @@ struct backup_order {
     const char *argument;         /* may be NULL */
     const struct backup_job *job; /* where a standby and the primary work together, else NULL */
     uint64_t lsn;
+    const char *target; /* may be NULL */
+    bool is_of_open;    /* it works in backup_run_open_path(), not in the drill's directory */
     void (*on_row)(struct agent *agent); /* after each line of JSON; may be NULL */
 };
 
@@ -45,5 +47,8 @@ uint32_t backup_run_sum(const struct config *config);
 
 /* The directory that a drill fills and empties. */
 void backup_run_drill_path(const struct config *config, char out[BACKUP_DRILL_PATH_MAX]);
+
+/* The same for the backups that an operator has opened. */
+void backup_run_open_path(const struct config *config, char out[BACKUP_DRILL_PATH_MAX]);
 
 #endif

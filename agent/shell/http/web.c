@@ -22,6 +22,7 @@
 #include "agent/postgres/upgrade/pg_upgrade.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/backup/backup.h"
+#include "agent/shell/backup/backup_open.h"
 #include "agent/shell/failover/at_risk.h"
 #include "agent/shell/failover/diverged.h"
 #include "agent/shell/findings/reports.h"
@@ -151,6 +152,7 @@ view_now(const struct agent *agent)
                              .restart_waits = restart_waits(agent),
                              .restore_failure = agent_backup_restore_failure(agent),
                              .backup_copy = agent_backup_copy(agent),
+                             .backups_open_at = backup_open_time(agent),
                              .declared = agent_declared_view(agent),
                              .document = agent_document(agent),
                              .settings_problem = untuned[0] != '\0' ? untuned : NULL,

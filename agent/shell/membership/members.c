@@ -25,28 +25,44 @@ add_member(struct agent *agent, const char *address)
     (void)snprintf(agent->members[agent->n_members++], HA_ADDRESS_MAX, "%s", address);
 }
 
-/* For hactl on this node, whose environment has the members of the agent's start. The run
- * directory is in memory. Without the file hactl asks fewer agents, and nothing else is lost. */
-static void
-publish_members(struct agent *agent)
+/* The run directory is in memory. */
+static bool
+publish(const struct agent *agent, const char *name, const char *const *addresses, size_t n)
 {
-    const struct declaration *d = &agent->core.state.declaration;
     char path[CONFIG_PATH_MAX + 16];
     char next[sizeof path + 8];
 
-    if (!agent->core.state.is_listed || agent->members_published == members_digest(d)) {
-        return;
-    }
-    (void)PATH_FORMAT(path, "%s/members", agent->config.run_dir);
+    (void)PATH_FORMAT(path, "%s/%s", agent->config.run_dir, name);
     (void)snprintf(next, sizeof next, "%s.new", path);
     (void)unlink(next);
     const int fd = open(next, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
     bool is_whole = fd >= 0;
 
-    for (size_t i = 0; is_whole && i < d->n_members; i++) {
-        is_whole = dprintf(fd, "%s\n", d->members[i].address) > 0;
+    for (size_t i = 0; is_whole && i < n; i++) {
+        is_whole = dprintf(fd, "%s\n", addresses[i]) > 0;
     }
-    if (fd >= 0 && close(fd) == 0 && is_whole && rename(next, path) == 0) {
+    return fd >= 0 && close(fd) == 0 && is_whole && rename(next, path) == 0;
+}
+
+/* For hactl on this node, whose environment has the members of the agent's start, and need not say
+ * which of them this one is. Without the files hactl asks fewer agents, and needs --node. */
+static void
+publish_members(struct agent *agent)
+{
+    const struct declaration *d = &agent->core.state.declaration;
+    const char *addresses[HA_COUNT_OF(d->members)];
+    const char *own = agent->core.config.address;
+
+    if (!agent->is_address_published) {
+        agent->is_address_published = publish(agent, "address", &own, 1);
+    }
+    if (!agent->core.state.is_listed || agent->members_published == members_digest(d)) {
+        return;
+    }
+    for (size_t i = 0; i < d->n_members; i++) {
+        addresses[i] = d->members[i].address;
+    }
+    if (publish(agent, "members", addresses, d->n_members)) {
         agent->members_published = members_digest(d);
     }
 }

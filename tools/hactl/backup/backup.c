@@ -3,6 +3,7 @@
  */
 #include <string.h>
 
+#include "tools/hactl/backup/open.h"
 #include "tools/hactl/common/change.h"
 #include "tools/hactl/common/polling.h"
 #include "tools/hactl/output/json.h"
@@ -242,20 +243,47 @@ list(struct context *c)
     return status == EXIT_YES ? status : change_report(&ch, status, "");
 }
 
+/* An option that is ignored would give the rows of another time, or of another member. */
+static bool
+are_options_right(const struct options *o, const char *word)
+{
+    const bool is_open = strcmp(word, "open") == 0;
+
+    return (o->open.time != NULL) == is_open && (o->open.idle_ms == 0 || is_open) &&
+           (o->node == NULL || is_open || strcmp(word, "close") == 0) &&
+           (strcmp(word, "dump") == 0 ||
+            (o->uri.database == NULL && o->open.n_tables == 0 && !o->open.is_custom));
+}
+
 enum exit_status
 verb_backups(struct context *c)
 {
     static const char *const TOPICS[][2] = {
         {"verify", "verify"}, {"drill", "drill"}, {"init", "backup"}, {"cancel", NULL}};
+    static const struct {
+        const char *word;
+        enum exit_status (*run)(struct context *c);
+    } OTHERS[] = {{"open", open_backups}, {"dump", open_dump}, {"close", open_close}};
+    const char *word = c->options.n_words == 0 ? "" : c->options.words[0];
+    const bool is_right = are_options_right(&c->options, word);
 
-    if (c->options.n_words == 0) {
+    if (is_right && c->options.n_words == 0) {
         return list(c);
     }
-    for (size_t i = 0; i < HA_COUNT_OF(TOPICS); i++) {
-        if (strcmp(c->options.words[0], TOPICS[i][0]) == 0) {
+    for (size_t i = 0; is_right && i < HA_COUNT_OF(TOPICS); i++) {
+        if (strcmp(word, TOPICS[i][0]) == 0) {
             return run_job(c, TOPICS[i][0], TOPICS[i][1]);
         }
     }
-    (void)fputs("hactl: usage: hactl backups [verify|drill|init|cancel]\n", c->err);
+    for (size_t i = 0; is_right && i < HA_COUNT_OF(OTHERS); i++) {
+        if (strcmp(word, OTHERS[i].word) == 0) {
+            return OTHERS[i].run(c);
+        }
+    }
+    (void)fputs("hactl: usage: hactl backups [verify|drill|init|cancel]\n"
+                "       hactl backups open --time TIME [--idle SECONDS] [--node NODE]\n"
+                "       hactl backups dump [--dbname NAME] [--table NAME]... [--format custom]\n"
+                "       hactl backups close [--node NODE]\n",
+                c->err);
     return EXIT_USAGE;
 }

@@ -10,6 +10,7 @@
 
 #include "agent/config/spelling.h"
 #include "base/path.h"
+#include "base/system/small_file.h"
 #include "tools/client/call.h"
 #include "trust/files.h"
 #include "trust/secrets/secrets.h"
@@ -149,6 +150,14 @@ environment_wants_color(uint8_t choice, FILE *to)
     }
     return isatty(fileno(to)) == 1 && get("NO_COLOR") == NULL &&
            (term == NULL || strcmp(term, "dumb") != 0);
+}
+
+bool
+environment_own_address(char *out, size_t size)
+{
+    (void)small_file_read(out, size, "%s/address", environment_or("HA_RUN_DIR", "/run/hawser"));
+    out[strcspn(out, "\n")] = 0;
+    return out[0] != 0;
 }
 
 const char *

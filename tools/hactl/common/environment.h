@@ -14,6 +14,9 @@ struct secrets;
 int environment_agents(const char *url, struct agents *out, struct err *err) HA_MUST_CHECK;
 bool environment_wants_color(uint8_t choice, FILE *to);
 
+/* The address of the member that hactl runs on, as its agent has noted it; false elsewhere. */
+bool environment_own_address(char *out, size_t size);
+
 /* A variable of the member that hactl runs on. */
 const char *environment_or(const char *name, const char *otherwise);
 

@@ -21,6 +21,7 @@
 #define HACTL_URL_MAX 96
 #define HACTL_WORDS_MAX 256
 #define HACTL_EDITS_MAX 64
+#define HACTL_TABLES_MAX 64
 
 enum exit_status {
     EXIT_YES = 0,
@@ -61,6 +62,15 @@ struct upgrade_options {
     bool is_hold;
     bool is_undo;
     bool is_finish;
+};
+
+/* Of hactl backups open and dump. */
+struct open_options {
+    const char *time;
+    int64_t idle_ms; /* 0 = the agent's own */
+    const char *tables[HACTL_TABLES_MAX];
+    int n_tables;
+    bool is_custom;
 };
 
 /* NAME=VALUE of edit-config. */
@@ -118,6 +128,7 @@ struct options {
     struct uri_options uri;
     struct query_options query;
     struct upgrade_options upgrade;
+    struct open_options open;
 };
 
 struct agents {

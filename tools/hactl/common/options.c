@@ -168,6 +168,46 @@ take_pg(const char *text, struct options *out, struct err *err)
     return add_edit(text, true, out, err);
 }
 
+static int
+take_time(const char *text, struct options *out, struct err *err)
+{
+    int64_t at_s = 0;
+
+    out->open.time = text;
+    return strcmp(text, "latest") == 0 || timestamp_parse(text, &at_s) == TIMESTAMP_ZONED
+               ? HA_OK
+               : err_set(err,
+                         HA_EINVAL,
+                         "--time %.60s: allowed: latest, or a time with its zone such as "
+                         "2027-01-31T14:29:59+01:00",
+                         text);
+}
+
+static int
+take_idle(const char *text, struct options *out, struct err *err)
+{
+    return parse_seconds("--idle", text, &out->open.idle_ms, err);
+}
+
+static int
+take_table(const char *text, struct options *out, struct err *err)
+{
+    if (out->open.n_tables == HACTL_TABLES_MAX) {
+        return err_set(err, HA_EINVAL, "--table: allowed: at most %d times", HACTL_TABLES_MAX);
+    }
+    out->open.tables[out->open.n_tables++] = text;
+    return HA_OK;
+}
+
+static int
+take_dump_format(const char *text, struct options *out, struct err *err)
+{
+    out->open.is_custom = strcmp(text, "custom") == 0;
+    return out->open.is_custom || strcmp(text, "plain") == 0
+               ? HA_OK
+               : err_set(err, HA_EINVAL, "--format %s: allowed: plain, custom", text);
+}
+
 #define IN(field) offsetof(struct options, field), NULL
 #define BY(function) 0, function
 #define ALL NULL
@@ -213,6 +253,10 @@ static const struct option_row ROWS[] = {
     {"any", 0, NULL, SOME, IN(is_any), "only one of them, a standby if possible"},
 
     {"full", 0, NULL, SOME, IN(is_full), "copy all files, not only those that have changed"},
+    {"time", 0, "TIME", SOME, BY(take_time), "open: a time with its zone, such as 2027-01-31T14:29:59+01:00, or latest"},
+    {"idle", 0, "SECONDS", SOME, BY(take_idle), "open: remove the copy after so long without a session (default 3600)"},
+    {"table", 0, "NAME", SOME, BY(take_table), "dump: only this table, as NAME or SCHEMA.NAME; may be repeated"},
+    {"format", 0, "plain|custom", "/dump", BY(take_dump_format), "dump: SQL for psql (default), or an archive for pg_restore"},
 
     {"dry-run", 0, NULL, SOME, IN(is_dry_run), "check the change and show it, but do not make it"},
     {"on", 0, "NODE", SOME, IN(on), "for this member only"},
@@ -239,7 +283,7 @@ static const struct option_row ROWS[] = {
     {"password", 0, NULL, SOME, IN(query.asks_password), "ask for the role's password"},
     {"user", 'U', "ROLE", SOME, IN(uri.user), "the role (default: POSTGRES_USER, else postgres); query also takes --username"},
     {"username", 0, "ROLE", SOME, IN(uri.user), NULL},
-    {"database", 'd', "NAME", SOME, IN(uri.database), "the database (default: POSTGRES_DB, else POSTGRES_USER, else postgres); query also takes --dbname"},
+    {"database", 'd', "NAME", SOME, IN(uri.database), "the database (default: POSTGRES_DB, else POSTGRES_USER, else postgres); query and backups also take --dbname"},
     {"dbname", 0, "NAME", SOME, IN(uri.database), NULL},
     {"format", 0, "DRIVER", "/driver", IN(uri.format), "libpq, psycopg, asyncpg, jdbc, npgsql or node; without it, a URI that most drivers read"},
     {"gateway", 0, "HOST:PORT", SOME, IN(uri.gateway), "lead to this gateway instead of the servers; several with commas"},

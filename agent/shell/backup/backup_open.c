@@ -1,0 +1,224 @@
+#include "agent/shell/backup/backup_open.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agent/api/api_answer.h"
+#include "agent/api/api_json.h"
+#include "agent/api/api_picture.h"
+#include "agent/shell/backup/backup_run.h"
+#include "agent/shell/http/audit.h"
+#include "base/memory.h"
+#include "base/system/timestamp.h"
+#include "base/text.h"
+
+#define TIME_MAX 48
+#define IDLE_S 3600
+#define IDLE_MAX_S 86400
+
+struct backup_open {
+    struct backup_run server;
+    struct backup_run cleaner;
+    char time[TIME_MAX];
+    bool is_closing;             /* on request */
+    char ended[BACKUP_TEXT_MAX]; /* why the last copy has ended by itself */
+};
+
+static bool
+is_closing(const struct backup_open *o)
+{
+    return o->cleaner.child != NULL || o->is_closing;
+}
+
+const char *
+backup_open_time(const struct agent *agent)
+{
+    const struct backup_open *o = agent->backup_open;
+
+    return o == NULL || o->server.child == NULL || o->is_closing ? NULL : o->time;
+}
+
+static void
+on_cleaned(struct agent *agent, int status)
+{
+    if (status != 0) {
+        log_write(LOG_LEVEL_WARN, "backup", "a copy is left: %s", agent->backup_open->cleaner.said);
+    }
+}
+
+/* A habackup that was killed has left a whole copy of the database. */
+static void
+clean(struct agent *agent)
+{
+    const struct backup_order order = {.verb = "clean", .is_of_open = true};
+    char path[BACKUP_DRILL_PATH_MAX];
+
+    backup_run_open_path(&agent->config, path);
+    if (access(path, F_OK) == 0) {
+        backup_run_start(&agent->backup_open->cleaner, agent, &order, on_cleaned);
+    }
+}
+
+void
+backup_open_tidy(struct agent *agent)
+{
+    if (agent->backup_open == NULL) {
+        agent->backup_open = MUST(calloc(1, sizeof *agent->backup_open));
+        clean(agent);
+    }
+}
+
+static void
+on_ended(struct agent *agent, int status)
+{
+    struct backup_open *o = agent->backup_open;
+
+    (void)status;
+    (void)text_copy(o->ended, sizeof o->ended, o->is_closing ? "" : o->server.said);
+    log_write(LOG_LEVEL_INFO,
+              "backup",
+              "the copy of %s has ended: %s",
+              o->time,
+              o->is_closing ? "closed on request" : o->ended);
+    o->is_closing = false;
+    clean(agent);
+}
+
+static json_t *
+describe(const struct agent *agent)
+{
+    const struct backup_open *o = agent->backup_open;
+    const bool runs = backup_open_time(agent) != NULL;
+    json_t *row =
+        runs && o->server.rows.data != NULL ? json_loads(o->server.rows.data, 0, NULL) : NULL;
+    json_t *page = row != NULL ? row : json_object();
+
+    put_text(page, "node", agent->core.config.name);
+    put_text(page,
+             "state",
+             row != NULL     ? "open"
+             : runs          ? "opening"
+             : is_closing(o) ? "closing"
+                             : "closed");
+    put_text_or_null(page, "time", runs ? o->time : "");
+    if (row != NULL) {
+        put_text(page, "bin_dir", agent->config.pg_bin);
+    } else if (runs) {
+        put_u64(page, "done_bytes", o->server.progress.done_bytes);
+        put_u64(page, "total_bytes", o->server.progress.total_bytes);
+        put_u64(page, "bytes_per_second", o->server.progress.rate);
+    } else {
+        put_text(page, "text", o->ended);
+    }
+    return page;
+}
+
+/* WAL that ends before the time is whole only if it reaches the primary's present position. */
+static void
+start(struct agent *agent, const char *time, json_int_t idle_s)
+{
+    struct backup_open *o = agent->backup_open;
+    const struct api_view view = agent->streams.view(agent);
+    struct picture picture;
+    char idle[24];
+
+    picture_make(&picture, &view);
+    (void)text_copy(o->time, sizeof o->time, time);
+    (void)snprintf(idle, sizeof idle, "%lld", (long long)idle_s);
+    const struct backup_order order = {
+        .verb = "open",
+        .argument = idle,
+        .target = o->time,
+        .lsn = picture.leader == NULL ? 0 : picture.leader->status.pg.lsn,
+        .is_of_open = true};
+
+    log_write(LOG_LEVEL_INFO, "backup", "the backups are opened at %s", o->time);
+    backup_run_start(&o->server, agent, &order, on_ended);
+}
+
+static bool
+is_request_to_open(const json_t *body)
+{
+    const char *time = get_text(body, "time");
+    const json_t *idle = json_object_get(body, "idle_seconds");
+    int64_t at_s = 0;
+
+    return strcmp(get_text(body, "action"), "open") == 0 && strlen(time) < TIME_MAX &&
+           (strcmp(time, "latest") == 0 || timestamp_parse(time, &at_s) == TIMESTAMP_ZONED) &&
+           json_object_size(body) == (idle == NULL ? 2U : 3U) &&
+           (idle == NULL ||
+            (json_integer_value(idle) >= 1 && json_integer_value(idle) <= IDLE_MAX_S));
+}
+
+/* False: `refusal` is the answer. A repeated request changes nothing. */
+static bool
+change(struct agent *agent, const json_t *body, struct api_answer *refusal)
+{
+    struct backup_open *o = agent->backup_open;
+    const char *name = agent->core.config.name;
+    const char *open_at = backup_open_time(agent);
+    const json_t *idle = json_object_get(body, "idle_seconds");
+
+    if (strcmp(get_text(body, "action"), "close") == 0 && json_object_size(body) == 1) {
+        if (open_at == NULL && !is_closing(o)) {
+            api_answer_refuse(refusal, 409, REASON_NOT_FOUND, "no backups are open on %s", name);
+            return false;
+        }
+        o->is_closing = o->server.child != NULL;
+        backup_run_kill(&o->server);
+        return true;
+    }
+    if (!is_request_to_open(body)) {
+        api_answer_error(
+            refusal,
+            400,
+            "allowed: POST {\"action\": close}, or {\"action\": open, \"time\": latest "
+            "or a time with its zone, \"idle_seconds\": 1 to %d}",
+            IDLE_MAX_S);
+    } else if (is_closing(o)) {
+        api_answer_refuse(refusal, 503, REASON_BUSY, "%s still removes the last copy", name);
+    } else if (open_at != NULL && strcmp(open_at, get_text(body, "time")) != 0) {
+        api_answer_refuse(refusal,
+                          409,
+                          REASON_BACKUPS_OPEN,
+                          "the backups are open on %s at %s; first: hactl backups close",
+                          name,
+                          open_at);
+    } else {
+        if (open_at == NULL) {
+            start(agent, get_text(body, "time"), idle == NULL ? IDLE_S : json_integer_value(idle));
+        }
+        return true;
+    }
+    return false;
+}
+
+void
+backup_open_on_request(struct agent *agent,
+                       const struct http_request *request,
+                       struct http_exchange *exchange)
+{
+    const bool is_change = api_is_change(request);
+    json_t *body = is_change ? api_request_object(request) : NULL;
+    struct api_answer answer = {0};
+
+    if (agent->postgres == NULL || agent->config.backup.repository[0] == '\0') {
+        api_answer_refuse(&answer,
+                          409,
+                          REASON_NO_REPOSITORY,
+                          "%s has no database with HA_BACKUP",
+                          agent->core.config.name);
+    } else {
+        backup_open_tidy(agent);
+        if (!is_change || change(agent, body, &answer)) {
+            api_answer_json(&answer, 200, describe(agent));
+        }
+    }
+    json_decref(body);
+    if (is_change) {
+        audit_answered(agent, &agent->asked, &answer);
+    }
+    api_answer_send(exchange, &answer);
+}

@@ -1,0 +1,177 @@
+#include "tools/hactl/backup/open.h"
+
+#include <string.h>
+
+#include "tools/hactl/backup/dump.h"
+#include "tools/hactl/common/change.h"
+#include "tools/hactl/common/environment.h"
+#include "tools/hactl/common/polling.h"
+#include "tools/hactl/common/stranger.h"
+#include "tools/hactl/output/progress.h"
+
+#define PATH "/hawser/backups/open"
+#define LOOK_AGAIN_MS 100
+#define SILENCE_MS 60000
+
+/* From now on only the member of --node is spoken to, or else the one where hactl runs. */
+static enum exit_status
+begin(struct change *ch, struct context *c, const char *otherwise)
+{
+    char own[64];
+    char address[64];
+    const enum exit_status status = change_init(ch, c);
+
+    if (status != EXIT_YES) {
+        return status;
+    }
+    if (c->options.node == NULL && !environment_own_address(own, sizeof own)) {
+        (void)fprintf(c->err, "hactl: no agent runs here; type this on a member%s\n", otherwise);
+        return EXIT_USAGE;
+    }
+    return change_speak_to(ch, c->options.node != NULL ? c->options.node : own, address)
+               ? EXIT_YES
+               : change_report(ch, c->last_seen == NULL ? EXIT_UNREACHABLE : EXIT_REFUSED, "");
+}
+
+static bool
+is_in(const json_t *page, const char *state)
+{
+    return strcmp(picture_text(page, "state"), state) == 0;
+}
+
+/* Waits while the copy is being closed, and if `awaits_open` while it is being opened. That may take
+ * hours, so the only limits are --timeout and a silent agent. `page` is to be released. */
+static enum exit_status
+wait_for_rest(struct change *ch, bool awaits_open, json_t **page)
+{
+    const struct context *c = ch->context;
+    const struct polling polling = {.change = ch, .every_ms = LOOK_AGAIN_MS, .is_open_ended = true};
+    int64_t heard_ms = client_now_ms();
+    enum exit_status status;
+
+    do {
+        char progress[PROGRESS_TEXT_MAX];
+        struct answer a;
+
+        client_send(&c->agents, 0, "GET", PATH, NULL, &a);
+        heard_ms = a.status != 0 ? client_now_ms() : heard_ms;
+        if (a.status != 200) {
+            change_note(
+                ch, "%s: %s", a.url, a.json != NULL ? picture_text(a.json, "text") : a.error);
+            if (stranger_knows_not(&a)) {
+                change_note(ch, "%s: that agent is too old to open backups", a.url);
+            }
+            ch->reason = answer_reason(a.json);
+            status = a.status == 0 ? EXIT_UNREACHABLE : EXIT_REFUSED;
+        } else if (is_in(a.json, "closing") || (awaits_open && is_in(a.json, "opening"))) {
+            change_note(ch,
+                        "%s is still %s the backups",
+                        picture_word(a.json, "node"),
+                        picture_word(a.json, "state"));
+            status = EXIT_NO;
+        } else {
+            *page = json_incref(a.json);
+            status = EXIT_YES;
+        }
+        (void)progress_text(a.json, "", progress);
+        progress_show(c->err, progress);
+        answer_free(&a);
+    } while ((status == EXIT_NO || status == EXIT_UNREACHABLE) &&
+             client_now_ms() - heard_ms < SILENCE_MS && polling_again(&polling));
+    progress_show(c->err, "");
+    return status;
+}
+
+/* Makes the request once an earlier copy is gone, and waits for what comes of it. */
+static enum exit_status
+ask(struct change *ch, json_t *take_body, json_t **page)
+{
+    enum exit_status status = wait_for_rest(ch, false, page);
+
+    json_decref(*page);
+    *page = NULL;
+    status = status == EXIT_YES ? change_post(ch, PATH, take_body) : status;
+    json_decref(take_body);
+    return status == EXIT_YES ? wait_for_rest(ch, true, page) : status;
+}
+
+enum exit_status
+open_backups(struct context *c)
+{
+    const struct open_options *o = &c->options.open;
+    struct change ch;
+    char done[2 * sizeof ch.text];
+    json_t *page = NULL;
+    enum exit_status status = begin(&ch, c, ", or name one with --node");
+
+    if (status != EXIT_YES) {
+        return status;
+    }
+    json_t *body = json_pack("{s:s, s:s}", "action", "open", "time", o->time);
+
+    if (o->idle_ms != 0) {
+        (void)json_object_set_new(body, "idle_seconds", json_integer((o->idle_ms + 999) / 1000));
+    }
+    status = ask(&ch, body, &page);
+    const char *text = picture_text(page, "text");
+
+    if (status == EXIT_YES && !is_in(page, "open")) {
+        change_note(
+            &ch, "%s", text[0] != '\0' ? text : "the copy was closed, or its agent has restarted");
+        status = EXIT_REFUSED;
+    }
+    (void)snprintf(done,
+                   sizeof done,
+                   "Open, read-only: %s\n"
+                   "On %s, type: hactl backups dump --dbname NAME --table NAME\n"
+                   "or: psql -h %s -p 5432 -U %s\n"
+                   "Afterwards: hactl backups close",
+                   text,
+                   picture_word(page, "node"),
+                   picture_word(page, "socket_dir"),
+                   picture_word(page, "user"));
+    json_decref(page);
+    return change_report(&ch, status, done);
+}
+
+enum exit_status
+open_close(struct context *c)
+{
+    struct change ch;
+    json_t *page = NULL;
+    enum exit_status status = begin(&ch, c, ", or name one with --node");
+
+    if (status != EXIT_YES) {
+        return status;
+    }
+    status = ask(&ch, json_pack("{s:s}", "action", "close"), &page);
+    json_decref(page);
+    return change_report(&ch, status, "Closed, and the copy is removed");
+}
+
+enum exit_status
+open_dump(struct context *c)
+{
+    struct change ch;
+    json_t *page = NULL;
+
+    c->options.is_json = false; /* the standard output has a dump or nothing */
+    enum exit_status status = begin(&ch, c, ": the one where the backups are open");
+
+    if (status != EXIT_YES) {
+        return status;
+    }
+    status = wait_for_rest(&ch, true, &page);
+    if (status != EXIT_YES) {
+        status = change_report(&ch, status, "");
+    } else if (is_in(page, "open")) {
+        status = dump_write(c, page);
+    } else {
+        status = change_fail(&ch,
+                             EXIT_REFUSED,
+                             "no backups are open on %s; first: hactl backups open --time TIME",
+                             picture_word(page, "node"));
+    }
+    json_decref(page);
+    return status;
+}
