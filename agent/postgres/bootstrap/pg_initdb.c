@@ -39,6 +39,7 @@
 #define ARGS_MAX 64
 #define CONNECT_PAUSE_MS 20
 #define SQL_TIMEOUT_MS 60000
+#define LIBRARIES "shared_preload_libraries"
 
 struct initdb {
     char side[PG_PATH_MAX];
@@ -47,8 +48,7 @@ struct initdb {
     /* From the loop, which has the passwords. No server or file sees more than their verifiers. */
     const char *superuser_verifier;
     const char *replication_verifier;
-    const char *settings[PG_USER_CONF_SETTINGS_MAX]; /* the operator's, as "name=value" */
-    size_t n_settings;
+    const char *libraries; /* the operator's shared_preload_libraries, or NULL */
 };
 
 /* --- on the loop --- */
@@ -74,19 +74,20 @@ make_superuser_verifier(struct pg_job *job, void *data)
 }
 
 /* POSTGRESQL_CONF counts for the temporary server too: an init script may need a library that it
- * loads. */
+ * loads. The settings go into a file, because a value may be a secret. */
 static int
 prepare_server(struct pg_job *job, void *data)
 {
     struct postgres *pg = job->pg;
     const struct postgres_config *c = &pg->config;
     struct initdb *in = data;
+    const char *libraries = pg_user_conf_get(pg->user_conf, LIBRARIES);
+    struct pg_text text = {0};
 
-    for (size_t i = 0; i < pg->user_conf->n; i++) {
-        const struct pg_user_setting *s = &pg->user_conf->settings[i];
-
-        in->settings[in->n_settings++] = pg_job_format(job, "%s=%s", s->name, s->value);
-    }
+    pg_text_add(&text, "# Written by the agent, for the founding.\n");
+    pg_user_conf_write(pg->user_conf, LIBRARIES, &text);
+    TRY(pg_file_put(pg, pg->paths.settings, &text, &job->err));
+    in->libraries = libraries == NULL ? NULL : pg_job_format(job, LIBRARIES "=%s", libraries);
     pg_job_use_session(job, pg_postmaster_session(pg, in->socket_dir, "postgres"));
     in->replication_verifier = verifier_of(job, c->replication_user, c->replication_password);
     return HA_OK;
@@ -164,7 +165,7 @@ start_server(struct pg_job *job, struct initdb *in)
     struct postgres *pg = job->pg;
     const char *hba_file = pg_job_format(job, "%s/hba", in->side);
     /* clang-format off */
-    const char *argv[20 + 2 * PG_USER_CONF_SETTINGS_MAX] = {
+    const char *argv[ARGS_MAX] = {
         pg_job_format(job, "%s/postgres", pg->paths.bin_dir), "-D", in->data,
         "-c", "listen_addresses=",
         "-c", pg_job_format(job, "port=%u", (unsigned)pg->config.port),
@@ -179,11 +180,12 @@ start_server(struct pg_job *job, struct initdb *in)
     pg_text_add(&hba, "local all all trust\nlocal replication all trust\n");
     TRY(pg_file_write(pg, hba_file, &hba, &job->err));
     TRY(pg_job_on_loop(job, prepare_server, in));
-    for (size_t i = 0; i < in->n_settings; i++) {
+    TRY(pg_owned_adapt(pg, in->data, &job->err));
+    if (in->libraries != NULL) {
         argv[n++] = "-c";
-        argv[n++] = in->settings[i];
+        argv[n++] = in->libraries;
     }
-    argv[n++] = "-c"; /* the last counts: no standby is there yet that a commit could wait for */
+    argv[n++] = "-c"; /* no standby is there yet that a commit could wait for */
     argv[n] = "synchronous_standby_names=";
     return pg_job_start_server(job, argv);
 }
