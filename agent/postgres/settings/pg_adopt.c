@@ -1,6 +1,5 @@
 #include "agent/postgres/settings/pg_adopt.h"
 
-#include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,8 +10,9 @@
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_text.h"
+#include "base/path.h"
+#include "base/system/conf_files.h"
 
-#define FILES_MAX 100 /* ends a file that includes itself */
 #define CONNECTIONS_DEFAULT 100
 #define MAX_WAL_DEFAULT "1GB"
 #define BLANKS " \t\r"
@@ -51,80 +51,33 @@ static const char *const NAMES[] = {"shared_preload_libraries",
 
 struct reading {
     const char *skipped; /* the agent's own file */
-    unsigned n_files;
     struct pg_sizes sizes;
     struct pg_text values[HA_COUNT_OF(NAMES)]; /* the last of each */
 };
 
-static void read_file(struct reading *r, const char *dir, const char *name);
-
-/* Cuts the value out of the rest of its line, in place. */
-static char *
-unquote(char *value)
-{
-    char *to = value;
-
-    if (*value != '\'') {
-        value[strcspn(value, BLANKS "#")] = '\0';
-        return value;
-    }
-    for (const char *at = value + 1; *at != '\0' && (*at != '\'' || at[1] == '\''); at++) {
-        at += (*at == '\'' || *at == '\\') && at[1] != '\0';
-        *to++ = *at;
-    }
-    *to = '\0';
-    return value;
-}
-
-static bool
-join(const char *dir, const char *name, char out[PG_PATH_MAX])
-{
-    const bool is_absolute = name[0] == '/';
-
-    return snprintf(out, PG_PATH_MAX, "%s/%s", is_absolute ? "" : dir, name + is_absolute) <
-           PG_PATH_MAX;
-}
-
 static int
-is_conf(const struct dirent *entry)
+read_text(void *data, const char *path, char **out, struct err *err)
 {
-    const char *dot = strrchr(entry->d_name, '.');
+    const struct reading *r = data;
 
-    return entry->d_name[0] != '.' && dot != NULL && strcmp(dot, ".conf") == 0;
+    return strcmp(path, r->skipped) == 0 ? HA_EREFUSED : pg_file_read(path, out, err);
 }
 
+/* PostgreSQL names a wrong line. */
 static void
-read_dir(struct reading *r, const char *dir, const char *name)
+take_line(void *data, const struct conf_files_line *at)
 {
-    char path[PG_PATH_MAX];
-    struct dirent **entries = NULL;
-    const int n = join(dir, name, path) ? scandir(path, &entries, is_conf, alphasort) : 0;
+    const struct conf_line *line = &at->line;
+    struct reading *r = data;
 
-    for (int i = 0; i < n; i++) {
-        read_file(r, path, entries[i]->d_name);
-        free(entries[i]);
+    if (line->fault != NULL) {
+        return;
     }
-    free(entries);
-}
-
-static void
-read_line(struct reading *r, const char *dir, char *line)
-{
-    char *name = line + strspn(line, BLANKS);
-    char *end = name + strcspn(name, BLANKS "=");
-    const char *value = unquote(end + strspn(end, BLANKS "="));
-
-    *end = '\0';
-    if (strcasecmp(name, "include") == 0 || strcasecmp(name, "include_if_exists") == 0) {
-        read_file(r, dir, value);
-    } else if (strcasecmp(name, "include_dir") == 0) {
-        read_dir(r, dir, value);
-    }
-    pg_sizes_take_line(&r->sizes, name, value);
+    pg_sizes_take_line(&r->sizes, line->name, line->value);
     for (size_t i = 0; i < HA_COUNT_OF(NAMES); i++) {
-        if (strcasecmp(name, NAMES[i]) == 0) {
+        if (strcmp(line->name, NAMES[i]) == 0) {
             pg_text_free(&r->values[i]);
-            pg_text_add_bytes(&r->values[i], value, strlen(value));
+            pg_text_add_bytes(&r->values[i], line->value, strlen(line->value));
         }
     }
 }
@@ -135,15 +88,10 @@ read_file(struct reading *r, const char *dir, const char *name)
     char path[PG_PATH_MAX];
     char *text;
 
-    if (!join(dir, name, path) || strcmp(path, r->skipped) == 0 || ++r->n_files > FILES_MAX ||
-        pg_file_read(path, &text, NULL) != HA_OK) {
-        return;
+    if (PATH_FORMAT(path, "%s/%s", dir, name) && pg_file_read(path, &text, NULL) == HA_OK) {
+        conf_files_walk(&(struct conf_files){read_text, take_line, r}, path, text);
+        free(text);
     }
-    *strrchr(path, '/') = '\0';
-    for (char *rest = text; rest != NULL;) {
-        read_line(r, path, strsep(&rest, "\n"));
-    }
-    free(text);
 }
 
 static const char *

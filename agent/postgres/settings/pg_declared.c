@@ -383,7 +383,7 @@ pg_declared_read_deployed(struct postgres *pg, struct err *err)
         pg_log(pg,
                LOG_LEVEL_WARN,
                "setting_ignored",
-               "POSTGRESQL_CONF_FILE: left out, because the agent sets them: %s",
+               "POSTGRESQL_CONF_FILE: left out, because %s",
                err->text);
     }
     for (size_t i = 0; rc == HA_OK && pg->config.callbacks.on_log != NULL && i < j->deployed.n;

@@ -26,16 +26,4 @@ int pg_syntax_split(const char *text, struct pg_user_conf *out, struct err *err)
 int pg_syntax_parse(const char *text, bool is_checked, struct pg_user_conf *out, struct err *err)
     HA_MUST_CHECK;
 
-#define PG_SYNTAX_CONF_D "conf.d" /* the directory that Debian's postgresql.conf includes */
-
-/*
- * The same, checked, for POSTGRESQL_CONF_FILE: wrong lines go to the zeroed `faults`, and `out`
- * keeps the others. A file that names its data_directory is that of a whole server: what it says
- * about that server's place goes to `left_out`, as does the include_dir of PG_SYNTAX_CONF_D.
- */
-void pg_syntax_parse_users(const char *text,
-                           struct pg_user_conf *out,
-                           struct pg_user_conf *left_out,
-                           struct err *faults);
-
 #endif

@@ -17,6 +17,7 @@
 #include "base/err.h"
 
 #define PG_USER_CONF_SETTINGS_MAX 256
+#define PG_USER_CONF_FULL "there are too many settings"
 #define PG_USER_CONF_NAME_MAX 64
 /* Counts the changes since the agent started; shows that a server has read the newest. */
 #define PG_USER_CONF_SERIAL "hawser.settings_serial"

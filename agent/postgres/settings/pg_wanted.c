@@ -1,16 +1,16 @@
 #include "agent/postgres/settings/pg_wanted.h"
 
-#include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/postgres/common/pg_context.h"
-#include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/datadir/pg_control.h"
+#include "agent/postgres/settings/pg_given_file.h"
 #include "agent/postgres/settings/pg_judge.h"
 #include "agent/postgres/settings/pg_least.h"
 #include "agent/postgres/settings/pg_syntax.h"
+#include "agent/postgres/sql/pg_text.h"
 
 #define NOBODY "" /* the address of a member for which nothing of its own is declared */
 #define ROUNDS_MAX 5
@@ -23,59 +23,6 @@ too_many(struct err *err)
 }
 
 /* --- the deployment --- */
-
-/* Whether PostgreSQL would find a file to include in the conf.d beside that file. */
-static bool
-has_included_file(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-    const int len = slash == NULL ? 0 : (int)(slash + 1 - path);
-    char name[PG_PATH_MAX + sizeof PG_SYNTAX_CONF_D];
-    bool has_one = false;
-
-    (void)snprintf(name, sizeof name, "%.*s" PG_SYNTAX_CONF_D, len, path);
-    DIR *dir = opendir(name);
-
-    if (dir == NULL) {
-        return false;
-    }
-    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;) {
-        const char *dot = strrchr(entry->d_name, '.');
-
-        has_one |= entry->d_name[0] != '.' && dot != NULL && strcmp(dot, ".conf") == 0;
-    }
-    (void)closedir(dir);
-    return has_one;
-}
-
-/* Wrong lines go to `faults`. On success the text of `err` names what was left out, if anything. */
-static int
-read_file(const char *path, struct pg_user_conf *out, struct err *faults, struct err *err)
-{
-    struct pg_user_conf left_out;
-    char names[HA_ERR_TEXT_MAX / 2] = "";
-    char *text = NULL;
-
-    if (path[0] == '\0') {
-        return HA_OK;
-    }
-    if (pg_file_read_users(path, &text, err) != HA_OK) {
-        return err_prefix(err, "POSTGRESQL_CONF_FILE");
-    }
-    pg_syntax_parse_users(text, out, &left_out, faults);
-    free(text);
-    for (size_t i = 0; i < left_out.n; i++) {
-        const struct pg_user_setting *s = &left_out.settings[i];
-
-        if (strcmp(s->name, "include_dir") == 0 && has_included_file(path)) {
-            (void)err_add(
-                faults, pg_user_conf_fault(s->name, s->value), "line %u, \"%s\"", s->line, s->name);
-        }
-        pg_user_conf_list_name(names, sizeof names, s->name);
-    }
-    pg_user_conf_free(&left_out);
-    return err_set(err, HA_OK, "%s", names);
-}
 
 /* The setting that a refusal is about: of those that it names, the one with the longest name. */
 static const struct pg_user_setting *
@@ -115,20 +62,21 @@ blame_lines(struct pg_user_conf *conf, const char *refusal, struct err *faults)
 {
     static const struct pg_user_conf NONE;
     const struct pg_user_setting *first = blamed(conf, refusal);
+    char first_name[PG_USER_CONF_NAME_MAX];
     char name[PG_USER_CONF_NAME_MAX];
     char quoted[PG_USER_CONF_NAME_MAX + 16];
 
     if (first == NULL || first->origin != PG_ORIGIN_FILE) {
         return false;
     }
-    const unsigned line = first->line;
-
+    (void)snprintf(first_name, sizeof first_name, "%s", first->name);
     for (size_t i = 0; i < conf->n;) {
         const struct pg_user_setting *s = &conf->settings[i];
 
         (void)snprintf(name, sizeof name, "%s", s->name);
         (void)snprintf(quoted, sizeof quoted, "parameter \"%s\"", name);
-        if (s->origin == PG_ORIGIN_FILE && (s->line == line || strcasestr(refusal, quoted))) {
+        if (s->origin == PG_ORIGIN_FILE &&
+            (strcmp(name, first_name) == 0 || strcasestr(refusal, quoted))) {
             (void)err_add(faults, refusal, "line %u", s->line);
             pg_user_conf_take(conf, &NONE, name);
         } else {
@@ -148,7 +96,7 @@ pg_wanted_deployed(const struct postgres *pg, struct pg_user_conf *out, struct e
     *err = (struct err){0};
     pg_user_conf_free(out);
     if (pg_syntax_split(pg->config.extra_conf, &variable, err) != HA_OK ||
-        read_file(pg->config.conf_file, out, &faults, err) != HA_OK) {
+        pg_given_file_read(pg->config.conf_file, out, &faults, err) != HA_OK) {
         pg_user_conf_free(&variable);
         return err->code;
     }

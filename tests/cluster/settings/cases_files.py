@@ -129,8 +129,8 @@ def all_faults_of_a_file_are_named_in_one_answer(run):
     for name, text, wanted in (
             ("HA_SETTINGS_FILE", "HA_PAUSE=x\n#\nHA_LOG_LEVL=warn\nwhat\n",
              ("line 1: HA_PAUSE=x", "line 3: HA_LOG_LEVL", "line 4: allowed")),
-            ("POSTGRESQL_CONF_FILE", "port = 1\nwork_mem = bad\nwork_men = 1\na b c\nhba_file=x\n",
-             ('line 1, "port" and line 5, "hba_file"', "line 2: ", "line 3: ", 'line 4, "a"')),
+            ("POSTGRESQL_CONF_FILE", "1a = 1\nwork_mem = bad\nwork_men = 1\na b c\n5e=x\n",
+             ('line 1, "1a" and line 5, "5e"', "line 2: ", "line 3: ", 'line 4, "a"')),
             ("HA_HBA_FILE", "host a b all trust\r\nhots a b all md5\r\n\r\nhost a b all md6\r\n",
              ("line 1: trust", "line 2: invalid connection type", "line 4: invalid auth"))):
         has_all(agent(run, status=1, **{name: put(run, "wrong", text)}), *wanted)
@@ -167,9 +167,7 @@ def debians_own_files_load(run):
     conf = f"{etc}/postgresql.conf"
     has_all(agent(run, POSTGRESQL_CONF_FILE=conf, HA_HBA_FILE=f"{etc}/pg_hba.conf",
                   HA_IDENT_FILE=f"{etc}/pg_ident.conf"),
-            "left out", "data_directory", "port", "include_dir", "is valid")
-    put(run, os.path.relpath(f"{etc}/conf.d/ours.conf", run.dir), "work_mem = 8MB\n")
-    has_all(agent(run, POSTGRESQL_CONF_FILE=conf, status=1), '"include_dir": ')
+            "left out", "data_directory", "port", "is valid")
     run.shared()
     run.hactl("ident", "load", f"{etc}/pg_ident.conf")
     run.hactl("hba", "load", f"{etc}/pg_hba.conf")

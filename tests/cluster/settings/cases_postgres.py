@@ -10,7 +10,7 @@ import clusters
 import signing
 from clusters import labs
 from harness import check, only_full, scenario, wait_for
-from wrong_values import WRONG
+from wrong_values import INCLUDE, LEFT_OUT_OF_FILES, WRONG
 
 # One of each context that a reload changes, and of each form: (name, as typed, as SHOW has it).
 RELOADED = (
@@ -169,7 +169,8 @@ def a_wrong_value_is_refused_and_an_unsafe_one_is_said(run):
     """The same judge as that of --check, and nothing is declared; fsync=off is a warning."""
     lab = run.shared()
     before = run.hactl("settings", "show")
-    for name, value, words in WRONG if run.is_full else WRONG[::4]:
+    rows = (*WRONG, *LEFT_OUT_OF_FILES, INCLUDE)
+    for name, value, words in rows if run.is_full else rows[::4]:
         said = run.hactl("settings", "set", "temp_buffers=9MB", f"{name}={value}", status=4)
         check(words in said, f"{name}={value}: {said}")
     said = run.hactl("settings", "set", "shared_preload_libraries=pg_stat_statements",
@@ -464,7 +465,7 @@ def a_server_that_ignores_reloads_is_named(run):
 
 
 @scenario
-def the_check_refuses_forty_wrong_values(run):
+def the_check_refuses_or_leaves_out_forty_wrong_values(run):
     """`haagent --check`, which is what `deploy/hawser check` runs, with each in the file."""
     lab = run.cluster(nodes=1, start=False)
     n1 = lab.nodes[0]
@@ -475,7 +476,10 @@ def the_check_refuses_forty_wrong_values(run):
         done = n1.exec("env", "-i", *[f"{k}={v}" for k, v in env.items()], lab.haagent, "--check",
                        check=False)
         return done.returncode, done.stderr
-    check(len(WRONG) >= 40, "the table has shrunk")
+    check(len(WRONG + LEFT_OUT_OF_FILES) >= 40, "the table has shrunk")
+    for name, value, _ in LEFT_OUT_OF_FILES:
+        status, said = checked(f"{name} = '{value}'\n")
+        check(status == 0 and "left out" in said and name in said, f"{name}: {status} {said}")
     for name, value, words in WRONG:
         status, said = checked(f"# first\n{name} = '{value}'\n")
         check(status == 1 and words in said and "POSTGRESQL_CONF_FILE=" in said,

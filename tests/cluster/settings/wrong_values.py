@@ -1,6 +1,20 @@
 """Settings that must be refused: (name, value, what the refusal has to say)."""
 
 OWNED = "the agent owns"
+# In a file, which may be another server's, these are named and left out instead.
+LEFT_OUT_OF_FILES = (
+    ("port", "5433", OWNED),
+    ("listen_addresses", "localhost", OWNED),
+    ("synchronous_standby_names", "a", OWNED),
+    ("primary_conninfo", "host=elsewhere", OWNED),
+    ("hot_standby", "off", OWNED),
+    ("recovery_target_time", "2030-01-01", OWNED),
+    ("ssl_cert_file", "/x", "HA_TLS_POSTGRES_CERT_FILE"),
+    ("wal_level", "minimal", "only replica and logical"),
+    ("max_wal_senders", "2", "at least 10"),
+    ("max_replication_slots", "0", "at least 10"),
+)
+INCLUDE = ("include", "/etc/passwd", "write the settings themselves")  # a file may have one
 WRONG = (
     # names
     ("shared_bufers", "1GB", 'unrecognized configuration parameter "shared_bufers"'),
@@ -10,18 +24,8 @@ WRONG = (
     ("server_version", "99", 'parameter "server_version" cannot be changed'),
     ("data_checksums", "on", 'parameter "data_checksums" cannot be changed'),
     # the agent's own
-    ("port", "5433", OWNED),
-    ("listen_addresses", "localhost", OWNED),
-    ("synchronous_standby_names", "a", OWNED),
-    ("primary_conninfo", "host=elsewhere", OWNED),
-    ("hot_standby", "off", OWNED),
-    ("recovery_target_time", "2030-01-01", OWNED),
     ("ha_fence.lease_file", "off", OWNED),
-    ("ssl_cert_file", "/x", "HA_TLS_POSTGRES_CERT_FILE"),
-    ("include", "/etc/passwd", "write the settings themselves"),
-    ("wal_level", "minimal", "only replica and logical"),
-    ("max_wal_senders", "2", "at least 10"),
-    ("max_replication_slots", "0", "at least 10"),
+    ("wal_level", "most", "only replica and logical"),
     # numbers and units
     ("work_mem", "1XB", 'Valid units for this parameter are "B", "kB"'),
     ("work_mem", "8mb", 'invalid value for parameter "work_mem": "8mb"'),

@@ -89,7 +89,7 @@ def refusal(stack, folder, name, content, variable):
 
 @scenario
 def the_script_refuses_wrong_files_and_a_weak_secret(stack, note, is_full):
-    """deploy/hawser check, with PostgreSQL's words; with --full all forty wrong values."""
+    """deploy/hawser check, with PostgreSQL's words; with --full all the wrong values."""
     rows = [("POSTGRESQL_CONF_FILE", "conf", f"# first\n{name} = '{value}'\n", words)
             for name, value, words in (WRONG if is_full else (WRONG[0], WRONG[-1]))]
     rows += [("HA_HBA_FILE", "hba", "# first\nhost all all all magic\n",

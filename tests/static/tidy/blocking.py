@@ -10,7 +10,7 @@ BLOCKING = """fsync fdatasync syncfs posix_fallocate statvfs pg_file_write pg_si
     pg_file_write_standby_signal durable_save state_cache_save document_file_save
     opendir fdopendir scandir nftw glob pg_file_remove_tree
     getpwuid getpwnam getgrgid getgrnam getgrouplist getaddrinfo gethostbyname
-    small_file_replace small_file_sync proc_list_all program_start program_run
+    small_file_replace small_file_sync proc_list_all program_start program_run conf_files_walk
     fork popen pg_judge_run pg_judge_ask PQconnectdb PQconnectdbParams PQexec PQcancel""".split()
 FOLDERS = ("agent/", "raft/", "trust/")  # store/ has no loop; its callers are listed
 
@@ -26,7 +26,7 @@ AUDIT = {
         postgres/process/pg_child.c getgrouplist getpwuid
         postgres/server/pg_find.c getpwuid pg_judge_ask
         postgres/settings/pg_judge.c pg_file_remove_tree pg_judge_ask pg_judge_run
-        postgres/settings/pg_wanted.c opendir
+        postgres/settings/pg_given_file.c conf_files_walk
         postgres/process/pg_judge_run.c program_run pg_judge_ask pg_judge_run
         postgres/wal/pg_mile_files.c fdatasync fdopendir fsync posix_fallocate
         postgres/health/pg_disks.c nftw opendir statvfs
@@ -78,7 +78,7 @@ AUDIT = {
     "on the loop of a standby, after its stream broke at a fork: up to a segment": """
         postgres/wal/pg_fork.c fdatasync""",
     "on the loop: a few entries are read; whole trees go in the pool or in a job": """
-        postgres/settings/pg_adopt.c scandir
+        postgres/settings/pg_adopt.c conf_files_walk
         postgres/bootstrap/pg_diverged.c opendir
         postgres/settings/pg_least.c opendir
         postgres/datadir/pg_neighbours.c opendir
