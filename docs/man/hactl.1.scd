@@ -408,9 +408,9 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 	differences are checked and shown, and made after a question, or at once with *--force*. A
 	text that was not accepted is kept.
 
-	settings import FILE: Declare what fits of a patroni.yml, or of the output of patronictl
-	show-config. List what is taken, what is left out and why, and which values slow this
-	cluster down.
+	settings import FILE: Declare what fits of a postgresql.conf, a patroni.yml, or the output
+	of patronictl show-config. Its access rules replace the declared ones. List what is taken,
+	what is left out and why, and which values slow this cluster down.
 
 	settings history, settings revert VERSION: List who changed what, and when; make a new
 	version with the entries of an earlier one.

@@ -235,15 +235,13 @@ translate_number(struct translation *t, const struct patroni_number *n, const js
 static const char *
 sync_word(const json_t *mode, const json_t *strict)
 {
-    const char *text = json_is_string(mode) ? json_string_value(mode) : "";
-
-    if (strcmp(text, "quorum") == 0) {
+    if (patroni_is_quorum(mode)) {
         return "quorum";
     }
-    if (json_is_true(mode) || strcmp(text, "on") == 0) {
+    if (json_is_true(mode)) {
         return json_is_true(strict) ? "strict" : "on";
     }
-    return json_is_false(mode) || json_is_null(mode) || strcmp(text, "off") == 0 ? "off" : NULL;
+    return json_is_false(mode) || json_is_null(mode) ? "off" : NULL;
 }
 
 static int
@@ -416,7 +414,7 @@ translate_postgresql(struct translation *t, json_t *postgresql)
     if (!json_is_object(postgresql) && !json_is_null(postgresql)) {
         return refuse(t, "postgresql", "an object");
     }
-    const json_t *rewind = take(t, postgresql, "use_pg_rewind");
+    const json_t *rewind = patroni_switch(take(t, postgresql, "use_pg_rewind"));
 
     if (json_is_boolean(rewind)) {
         set(t, DOCUMENT_AGENT, "HA_REWIND", json_is_true(rewind) ? "on" : "off");
@@ -459,8 +457,8 @@ check_origin(struct translation *t, const json_t *own)
 static int
 translate(struct translation *t, json_t *body)
 {
-    const json_t *mode = take(t, body, MODE);
-    const json_t *strict = take(t, body, STRICT);
+    const json_t *mode = patroni_switch(take(t, body, MODE));
+    const json_t *strict = patroni_switch(take(t, body, STRICT));
     int rc = check_origin(t, take(t, body, "hawser"));
 
     if (rc == HA_OK) {

@@ -7,7 +7,10 @@
 
 #include <jansson.h>
 #include <stdio.h>
+#include <string.h>
 #include <strings.h>
+
+#include "store/document/tag.h"
 
 #define PATRONI_NUMBER_MAX 32
 
@@ -79,6 +82,30 @@ patroni_value_text(const char *name, const json_t *value, char number[PATRONI_NU
         return "replica";
     }
     return text;
+}
+
+/* Patroni takes a switch also as a text in any letter case, or as a number. Such a value gives
+ * true or false, and any other one itself. */
+static inline const json_t *
+patroni_switch(const json_t *value)
+{
+    char number[PATRONI_NUMBER_MAX];
+    const char *text = patroni_value_text("", value, number);
+    bool is_on = false;
+
+    if (text == NULL) {
+        return value;
+    }
+    if (tag_parse_switch(text, &is_on) || strcasecmp(text, "no") == 0 || strcmp(text, "0") == 0) {
+        return json_boolean(is_on);
+    }
+    return strcasecmp(text, "yes") == 0 || strcmp(text, "1") == 0 ? json_true() : value;
+}
+
+static inline bool
+patroni_is_quorum(const json_t *mode)
+{
+    return json_is_string(mode) && strcasecmp(json_string_value(mode), "quorum") == 0;
 }
 
 #endif

@@ -32,7 +32,7 @@ WANTED = {
          "shared_preload_libraries": "pg_stat_statements", "pg_stat_statements.track": "all",
          "not_in_this_image.telemetry": "off"},
         {"ttl": "60000", "shared_buffers": "memory", "max_wal_size": "disk", "pg_shard": "no ",
-         "ssl_ca_file": "old machines", "bootstrap.pg_hba": "hactl hba"},
+         "ssl_ca_file": "old machines", "bootstrap.users": "hactl roles"},
         {"HA_MAX_LAG", "max_standby_streaming_delay", "wal_receiver_timeout"})}
 
 
@@ -56,9 +56,12 @@ def one_command_imports_each_configuration_of_patroni(run):
         check({w.split()[-1] for w in answer["warnings"] if "To undo" in w} == slow, done.stderr)
         has_all(done.stderr, "Taken:", "Left out:", *taken, *left_out)
         if name == "container":
-            methods = [e["value"].split()[-1] for e in entries if e["section"] == "hba"]
-            check(methods == ["pam", "md5", "reject", "md5"], f"{methods}")
+            methods = [e["value"].partition("#")[0].split()[-1] for e in entries
+                       if e["section"] == "hba"]
+            check(methods == ["scram-sha-256", "pam", "md5", "reject", "md5", "reject", "reject"],
+                  f"{methods}")
             has_all(run.hactl("settings", "import", f"{FILES}/{name}.yml"), "nothing to change")
+    run.hactl("hba", "load", put(run, "none", "\n"))  # the last file admits only standbys
     run.hactl("settings", "unset", "HA_SYNC")  # under strict, commits need the only standby
     run.hactl("restart", "--pending")
     wait_for("all servers to run with it", lambda: all(
@@ -78,7 +81,8 @@ def an_import_that_is_refused_or_dry_changes_nothing(run):
             ("ttl: *lease", 2, "line 1: no value"), (bomb, 2, "64 kB")):
         has_all(run.hactl("settings", "import", put(run, "yml", text), status=status), wanted)
     local = put(run, "yml", "postgresql: {pg_hba: ['host all all ::1/128 md5']}")
-    has_all(run.hactl("settings", "import", "--dry-run", local), "would be accepted", "remote ones")
+    has_all(run.hactl("settings", "import", "--dry-run", local), "would be accepted",
+            "+ host all all all reject")
     has_all(run.hactl("hba", "load", "--dry-run", "-", input="local all all peer"), "remote ones")
     has_all(run.hactl("edit-config", "--apply", f"{FILES}/playbook.yml", status=4),
             "warning: ttl=30s", "hactl settings import")

@@ -11,6 +11,7 @@
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/output/yaml_text.h"
 #include "tools/hactl/settings/document.h"
+#include "tools/hactl/settings/import_file.h"
 #include "tools/hactl/settings/patroni_file.h"
 #include "tools/hactl/verbs.h"
 
@@ -121,7 +122,7 @@ read_patronis(const char *path, FILE *err_out)
 {
     static const char *const TIMERS[] = {"loop_wait", "retry_timeout"};
     static const char *const ALWAYS_ON[] = {"hot_standby", "wal_log_hints"};
-    json_t *config = patroni_file_load(path, err_out);
+    json_t *config = import_file_load_yaml(path, err_out);
     json_t *parameters = json_object_get(json_object_get(config, "postgresql"), "parameters");
 
     for (size_t i = 0; i < HA_COUNT_OF(TIMERS); i++) {
@@ -348,7 +349,7 @@ verb_edit_config(struct context *c)
     if (o->n_edits > 0 || o->apply_file != NULL || o->replace_file != NULL) {
         wanted = wanted_by_options(c, page);
     } else if (editor_run(page, yaml_text_print, ".yaml", path, c->err)) {
-        wanted = patroni_file_load(path, c->err);
+        wanted = import_file_load_yaml(path, c->err);
     }
     status = wanted == NULL ? EXIT_USAGE : change_to(&ch, page, wanted, origin);
     if (status == EXIT_REFUSED && (o->apply_file != NULL || o->replace_file != NULL)) {

@@ -419,8 +419,8 @@ guess_kind(const char *line)
     if (is_exported(line) || (is_assigned && strspn(line, CAPITALS "_") == n)) {
         return HEADLESS ". This looks like a hawser.env; type: deploy/hawser deploy --env FILE";
     }
-    return is_assigned ? HEADLESS ". This looks like a postgresql.conf; the variable "
-                                  "POSTGRESQL_CONF_FILE takes that as it is"
+    return is_assigned ? HEADLESS ". This looks like a postgresql.conf; type: hactl settings "
+                                  "import FILE, or name it in POSTGRESQL_CONF_FILE"
                        : HEADLESS;
 }
 

@@ -1,21 +1,19 @@
 #include "tools/hactl/settings/patroni_file.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/api/patroni/patroni_keys.h"
+#include "base/conf_line.h"
 #include "base/memory.h"
 #include "base/names.h"
-#include "tools/hactl/common/editor.h"
-#include "tools/hactl/output/yaml_text.h"
+#include "tools/hactl/common/picture.h"
 #include "tools/hactl/settings/document.h"
 
 #define KEY_MAX 160
 #define MODE "synchronous_mode"
 #define COUNT "synchronous_node_count"
-#define ON "on true yes 1 True"
-#define OFF "off false no 0 False"
+#define STANDBYS "synchronous_standby_names"
 
 struct key_note {
     const char *names;
@@ -26,13 +24,14 @@ struct key_note {
 /* The rest of a patroni.yml. */
 static const struct key_note KEYS[] = {
     {"etcd etcd3 consul zookeeper exhibitor kubernetes raft namespace", "the agents need no DCS"},
-    {"scope name log restapi ctl postgresql.name postgresql.listen postgresql.connect_address "
+    {"restapi", "see HA_HTTP_NETWORKS, HA_HTTP_CLIENT_CERT and the secrets of the roles"},
+    {"scope name log ctl postgresql.name postgresql.listen postgresql.connect_address "
      "postgresql.data_dir postgresql.bin_dir postgresql.config_dir postgresql.pgpass "
      "postgresql.use_unix_socket*", "names, addresses, paths and the log are set in hawser.env"},
     {"watchdog", "a fence inside PostgreSQL takes its place"},
     {"tags", "they are of one member; see hactl tags"},
     {"pause", "see hactl pause"},
-    {"bootstrap.*", "used only to found a cluster; see POSTGRES_INITDB_ARGS, hactl roles, hactl hba"},
+    {"bootstrap.*", "used only to found a cluster; see POSTGRES_INITDB_ARGS, hactl roles"},
     {"postgresql.authentication", "passwords are secrets here; see deploy/hawser secrets"},
     {"postgresql.callbacks postgresql.pre_promote postgresql.before_stop", "see HA_HOOKS"},
     {"postgresql.create_replica_method* postgresql.basebackup* postgresql.wal_* "
@@ -48,7 +47,7 @@ static const struct key_note OF_OLD_MACHINES[] = {
     {"logging_collector log_destination log_directory log_filename log_file_mode log_rotation_* "
      "log_truncate_on_rotation", "the agent passes PostgreSQL's log on; see HA_POSTGRES_LOG"},
     {"ssl_ca_file ssl_crl_* ssl_dh_params_file ssl_passphrase_command krb_server_keyfile "
-     "dynamic_library_path extension_control_path",
+     "dynamic_library_path extension_control_path stats_temp_directory",
      "a path of the old machines; set it once every member has the file"},
     {"recovery_min_apply_delay", "it would delay every standby; see the tag delay"},
     {NULL, NULL},
@@ -84,24 +83,6 @@ static const struct {
     {"B", 1}, {"kB", 0x1p10}, {"MB", 0x1p20}, {"GB", 0x1p30}, {"TB", 0x1p40},
 };
 /* clang-format on */
-
-json_t *
-patroni_file_load(const char *path, FILE *err_out)
-{
-    struct err err = {.text = "allowed: a mapping, as hactl show-config prints it"};
-    json_t *value = NULL;
-    size_t len = 0;
-    char *text = editor_read(path, &len, err_out);
-
-    if (text != NULL &&
-        (yaml_text_parse(text, len, &value, &err) != HA_OK || json_object_size(value) == 0)) {
-        (void)fprintf(err_out, "hactl: %s: %s\n", path, err.text);
-        json_decref(value);
-        value = NULL;
-    }
-    free(text);
-    return value;
-}
 
 /* -1 if it is no number. */
 static double
@@ -166,9 +147,7 @@ read_parameters(const struct patroni_file *f, json_t *parameters)
         char number[PATRONI_NUMBER_MAX];
         char *name = MUST(strdup(key));
 
-        for (char *c = name; *c != '\0'; c++) {
-            *c = (char)tolower((unsigned char)*c);
-        }
+        conf_line_fold(name);
         const char *text = patroni_value_text(name, value, number);
         const char *why = text == NULL ? "not a single value" : reason_for(OF_OLD_MACHINES, name);
 
@@ -182,50 +161,93 @@ read_parameters(const struct patroni_file *f, json_t *parameters)
     }
 }
 
-/* Generators also write their switches in quotes. */
-static bool
-is_one_of(const char *words, const json_t *value)
+enum { SYNC_OFF, SYNC_ON, SYNC_STRICT, SYNC_QUORUM };
+static const char *const SYNC_WORDS[] = {"off", "on", "strict", "quorum"};
+
+/* What the cluster has, with what the file has raised so far. */
+struct guarantee {
+    size_t mode;
+    double count;
+    bool is_patronis; /* the file has synchronous_mode */
+};
+
+static size_t
+mode_of(const json_t *mode, const json_t *strict)
+{
+    if (patroni_is_quorum(mode)) {
+        return SYNC_QUORUM;
+    }
+    return !json_is_true(mode) ? SYNC_OFF : json_is_true(strict) ? SYNC_STRICT : SYNC_ON;
+}
+
+/* A count that stays in `config` is taken with the other numbers. */
+static void
+read_count(const struct patroni_file *f, json_t *config, size_t mode, struct guarantee *had)
 {
     char number[PATRONI_NUMBER_MAX];
-    const char *text = patroni_value_text("", value, number);
+    const char *text = patroni_value_text("", json_object_get(config, COUNT), number);
+    const double count = text == NULL ? -1 : amount_of(text, 1);
 
-    return text != NULL && names_contain(words, text);
+    if (text != NULL && (mode == SYNC_OFF || (count >= 1 && count <= had->count))) {
+        leave(f, COUNT, mode == SYNC_OFF ? "no effect without " MODE : "HA_SYNC_COUNT is no lower");
+        (void)json_object_del(config, COUNT);
+    } else if (count > had->count) {
+        had->count = count;
+    }
 }
 
 /* Templates spell out `synchronous_mode: false`, which must not end a guarantee of this cluster. */
 static void
-read_sync(const struct patroni_file *f, json_t *config, const char *sync)
+read_sync(const struct patroni_file *f, json_t *config, struct guarantee *had)
 {
-    static const char *const RISING[] = {"off", "on", "strict", "quorum"};
-    const json_t *mode = json_object_get(config, MODE);
-    const json_t *count = json_object_get(config, COUNT);
-    const size_t wanted = is_one_of("quorum", mode)                                ? 3
-                          : !is_one_of(ON, mode)                                   ? 0
-                          : is_one_of(ON, json_object_get(config, MODE "_strict")) ? 2
-                                                                                   : 1;
-    size_t had = HA_COUNT_OF(RISING) - 1;
+    const json_t *mode = patroni_switch(json_object_get(config, MODE));
+    const json_t *strict = patroni_switch(json_object_get(config, MODE "_strict"));
+    const size_t wanted = mode_of(mode, strict);
 
-    while (had > 0 && strcmp(RISING[had], sync) != 0) {
-        had--;
-    }
-    if (wanted > had) {
-        set_agent(f, MODE, "HA_SYNC", RISING[wanted]);
-    } else if (mode != NULL) {
+    if (wanted > had->mode) {
+        set_agent(f, MODE, "HA_SYNC", SYNC_WORDS[wanted]);
+        had->mode = wanted;
+    } else if (mode != NULL && json_object_get(f->settings, MODE) == NULL) {
         leave(f,
               MODE,
-              wanted == 0 && !is_one_of(OFF, mode) ? "allowed: true, false, quorum"
-              : wanted == had                      ? "HA_SYNC says the same"
-                                                   : "HA_SYNC promises more, and stays");
+              wanted == SYNC_OFF && !json_is_false(mode) ? "allowed: true, false, quorum"
+              : wanted == had->mode                      ? "HA_SYNC says the same"
+                                                         : "HA_SYNC promises more, and stays");
     }
-    if (wanted == 0 && json_object_get(config, MODE "_strict") != NULL) {
-        leave(f, MODE "_strict", "no effect without " MODE);
+    if (strict != NULL && (wanted == SYNC_OFF || !json_is_boolean(strict))) {
+        leave(f,
+              MODE "_strict",
+              wanted == SYNC_OFF ? "no effect without " MODE : "allowed: true, false");
     }
-    if (count != NULL && (wanted == 0 || is_one_of("1", count))) {
-        leave(f, COUNT, wanted == 0 ? "no effect without " MODE : "HA_SYNC_COUNT is at least 1");
-        (void)json_object_del(config, COUNT);
-    }
+    had->is_patronis |= wanted != SYNC_OFF;
+    read_count(f, config, wanted, had);
     (void)json_object_del(config, MODE);
     (void)json_object_del(config, MODE "_strict");
+}
+
+/* PostgreSQL by itself waits for these standbys for ever. The list is "[ANY|FIRST] N (names)", or
+ * only names. */
+static void
+read_standby_names(const struct patroni_file *f, const struct guarantee *had)
+{
+    const char *names = picture_text(json_object_get(f->settings, STANDBYS), "value");
+    const char *list = strchr(names, '(');
+    const char *digits = names + strcspn(names, "0123456789\"");
+    const long count = list != NULL && digits < list ? strtol(digits, NULL, 10) : 1;
+    char number[PATRONI_NUMBER_MAX];
+
+    if (names[strspn(names, " ")] == '\0' || had->is_patronis) {
+        return;
+    }
+    if (had->mode < SYNC_STRICT) {
+        set_agent(f, "HA_SYNC", "HA_SYNC", SYNC_WORDS[SYNC_STRICT]);
+    }
+    if ((double)count > had->count) {
+        (void)snprintf(number, sizeof number, "%ld", count);
+        set_agent(f, "HA_SYNC_COUNT", "HA_SYNC_COUNT", number);
+    }
+    leave(f, STANDBYS, "HA_SYNC and HA_SYNC_COUNT take its place");
+    (void)json_object_del(f->settings, STANDBYS);
 }
 
 static void
@@ -256,10 +278,14 @@ read_key(const struct patroni_file *f, const char *key, json_t *value)
     if (names_contain("postgresql.parameters postgresql.recovery_conf", key) &&
         json_is_object(value)) {
         read_parameters(f, value);
-    } else if (names_contain("postgresql.pg_hba postgresql.pg_ident", key)) {
-        (void)json_object_set(f->lines, strchr(key, '_') + 1, value);
-    } else if (strcmp(key, "postgresql.use_pg_rewind") == 0 && is_one_of(ON " " OFF, value)) {
-        set_agent(f, key, "HA_REWIND", is_one_of(ON, value) ? "on" : "off");
+    } else if (strcmp(key, "postgresql.use_pg_rewind") == 0) {
+        const json_t *rewind = patroni_switch(value);
+
+        if (json_is_boolean(rewind)) {
+            set_agent(f, key, "HA_REWIND", json_is_true(rewind) ? "on" : "off");
+        } else {
+            leave(f, key, "allowed: true, false");
+        }
     } else {
         const char *why = reason_for(KEYS, key);
 
@@ -289,17 +315,71 @@ read_keys(const struct patroni_file *f, const char *prefix, json_t *object)
     }
 }
 
+/* As in Patroni, the first place that has rules counts alone. Takes the lists out of `config`. */
+static void
+read_rules(struct patroni_file *f, json_t *config, const char *section, const char *key)
+{
+    json_t *bootstrap = json_object_get(config, "bootstrap");
+    json_t *own = json_object_get(config, "postgresql");
+    const bool is_hba = strcmp(section, "hba") == 0;
+    const bool is_of_member = bootstrap != NULL || json_object_get(config, "scope") != NULL ||
+                              json_object_get(config, "name") != NULL ||
+                              json_object_get(own, "data_dir") != NULL;
+    const struct {
+        json_t *object;
+        const char *name;
+        enum patroni_place place;
+    } places[] = {
+        {own, "postgresql", is_of_member ? PATRONI_OF_MEMBER : PATRONI_OF_CLUSTER},
+        {json_object_get(json_object_get(bootstrap, "dcs"), "postgresql"),
+         "bootstrap.dcs.postgresql",
+         PATRONI_OF_DCS},
+        {is_hba ? bootstrap : NULL, "bootstrap", PATRONI_OF_BOOTSTRAP},
+    };
+    const char *why = NULL;
+    char name[KEY_MAX];
+
+    (void)snprintf(name, sizeof name, "%s_file", section);
+    if (json_object_get(json_object_get(own, "parameters"), name) != NULL ||
+        json_object_get(json_object_get(places[1].object, "parameters"), name) != NULL) {
+        why = "Patroni ignores the list, because a parameter names another file";
+    }
+    for (size_t i = 0; i < HA_COUNT_OF(places); i++) {
+        json_t *list = json_object_get(places[i].object, key);
+        const bool has_rules =
+            json_is_array(list) ? json_array_size(list) > 0 : list != NULL && !json_is_null(list);
+
+        if (has_rules && why != NULL) {
+            (void)snprintf(name, sizeof name, "%s.%s", places[i].name, key);
+            leave(f, name, why);
+        } else if (has_rules) {
+            (void)json_object_set(f->lines, section, list);
+            f->hba_place = is_hba ? places[i].place : f->hba_place;
+            why = "Patroni ignores the list, because another one outranks it";
+        }
+        (void)json_object_del(places[i].object, key);
+    }
+}
+
 /* As in Patroni, a member's own section comes after the one for the cluster. */
 void
-patroni_file_read(json_t *config, const char *sync, const struct patroni_file *out)
+patroni_file_read(json_t *config, const json_t *declaration, struct patroni_file *out)
 {
     json_t *bootstrap = json_object_get(config, "bootstrap");
     json_t *const parts[] = {json_object_get(bootstrap, "dcs"), config};
+    const int64_t count = picture_int(declaration, "sync_count");
+    struct guarantee had = {.mode = SYNC_QUORUM, .count = count > 1 ? (double)count : 1};
 
+    while (had.mode > 0 && strcmp(SYNC_WORDS[had.mode], picture_text(declaration, "sync")) != 0) {
+        had.mode--;
+    }
+    read_rules(out, config, "hba", "pg_hba");
+    read_rules(out, config, "ident", "pg_ident");
     for (size_t i = 0; i < HA_COUNT_OF(parts); i++) {
-        read_sync(out, parts[i], sync);
+        read_sync(out, parts[i], &had);
         read_keys(out, "", parts[i]);
         read_keys(out, "postgresql.", json_object_get(parts[i], "postgresql"));
     }
     read_keys(out, "bootstrap.", bootstrap);
+    read_standby_names(out, &had);
 }

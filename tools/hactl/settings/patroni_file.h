@@ -7,22 +7,27 @@
 #define HA_TOOLS_HACTL_PATRONI_FILE_H
 
 #include <jansson.h>
-#include <stdio.h>
+
+enum patroni_place {
+    PATRONI_NOWHERE = 0,
+    PATRONI_OF_BOOTSTRAP, /* added once to initdb's file */
+    PATRONI_OF_DCS,       /* what the dynamic configuration began with */
+    PATRONI_OF_CLUSTER,   /* the dynamic configuration */
+    PATRONI_OF_MEMBER,
+};
 
 struct patroni_file {
     json_t *settings; /* by the file's key, a change of [postgres] or [agent] */
     json_t *lines;    /* by "hba" and "ident", a list of texts */
     json_t *left_out; /* by the file's key, why; never the value, which may be a password */
+    enum patroni_place hba_place;
 };
-
-/* The mapping in a YAML file, to be released; NULL after a message. */
-json_t *patroni_file_load(const char *path, FILE *err_out);
 
 /*
  * Fills the three objects from a patroni.yml, or from the output of `patronictl show-config`.
- * `config` is used up. `sync` is the HA_SYNC that is in force.
+ * `config` is used up. `declaration` is that of the cluster's status.
  */
-void patroni_file_read(json_t *config, const char *sync, const struct patroni_file *out);
+void patroni_file_read(json_t *config, const json_t *declaration, struct patroni_file *out);
 
 /* What that value costs against Hawser's default, or NULL. */
 const char *patroni_file_cost(const char *name, const char *value);

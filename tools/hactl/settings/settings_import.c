@@ -9,19 +9,29 @@
 #include "tools/hactl/settings/document.h"
 #include "tools/hactl/settings/document_faults.h"
 #include "tools/hactl/settings/document_text.h"
+#include "tools/hactl/settings/import_file.h"
+#include "tools/hactl/settings/import_rules.h"
 #include "tools/hactl/settings/patroni_file.h"
 #include "tools/hactl/settings/settings_restart.h"
 
 #define LIBRARIES_MAX 64
-#define REFUSED_LINES_MAX 50
 
 struct import {
     struct change *ch;
     struct patroni_file file;
+    bool is_patronis;
     json_t *page; /* the document before */
     json_t *changes;
     json_t *warnings;
 };
+
+static void
+warn(const struct import *im, bool is_due, const char *text)
+{
+    if (is_due) {
+        (void)json_array_append_new(im->warnings, json_string(text));
+    }
+}
 
 /* Why an agent refuses the changes, or NULL. It takes their reference. */
 static json_t *
@@ -77,6 +87,7 @@ sift_settings(const struct import *im)
     json_t *places = json_object_get(page, "places");
     json_t *faults = json_array();
     const char *key;
+    bool is_weaker = false;
     json_t *item;
     size_t i;
 
@@ -90,10 +101,16 @@ sift_settings(const struct import *im)
     json_array_foreach(faults, i, item)
     {
         key = picture_text(json_array_get(places, (size_t)picture_int(item, "line") - 1), "key");
+        is_weaker |= names_contain("HA_SYNC*",
+                                   picture_text(json_object_get(im->file.settings, key), "name"));
         if (json_object_del(im->file.settings, key) == 0) {
             (void)json_object_set(im->file.left_out, key, json_object_get(item, "text"));
         }
     }
+    warn(im,
+         is_weaker,
+         "commits are less safe than at the source, because this cluster cannot take its "
+         "synchronous replication; add members, and import again");
     json_decref(faults);
     json_decref(page);
 }
@@ -128,85 +145,6 @@ take_settings(const struct import *im)
     }
 }
 
-/* The changes that add `n` of the lines, less comments and those that are declared. */
-static json_t *
-additions(const struct import *im, const char *section, size_t first, size_t n)
-{
-    const json_t *lines = json_object_get(im->file.lines, section);
-    const json_t *declared = json_object_get(im->page, "entries");
-    json_t *changes = json_array();
-
-    for (size_t i = first; i < first + n && i < json_array_size(lines); i++) {
-        const char *line = picture_text(json_array_get(lines, i), "");
-
-        line += strspn(line, " \t");
-        bool is_new = line[0] != '\0' && line[0] != '#';
-
-        for (size_t k = 0; is_new && k < json_array_size(declared); k++) {
-            const json_t *entry = json_array_get(declared, k);
-
-            is_new = strcmp(picture_text(entry, "value"), line) != 0 ||
-                     strcmp(picture_text(entry, "scope"), "all") != 0;
-        }
-        if (is_new) {
-            (void)json_array_append_new(changes, document_change("add", section, NULL, NULL, line));
-        }
-    }
-    return changes;
-}
-
-/* Without a rule, its clients get the default one, which lets them in with a password. That is
- * stricter only than `trust`, so any other refused rule stops the import. */
-static enum exit_status
-leave_line(const struct import *im, const char *section, size_t i, json_t *refusal)
-{
-    const char *line =
-        picture_text(json_array_get(json_object_get(im->file.lines, section), i), "");
-    const char *method = line;
-    char key[64];
-
-    for (size_t len; (len = names_next(&line)) > 0 && *line != '#'; line += len) {
-        method = line;
-    }
-    (void)snprintf(key, sizeof key, "rule %zu of pg_%s", i + 1, section);
-    (void)json_object_set(im->file.left_out, key, refusal);
-    return strcmp(section, "ident") == 0 || strncmp(method, "trust", 5) == 0
-               ? EXIT_YES
-               : change_fail(im->ch,
-                             EXIT_REFUSED,
-                             "without %s its clients could log in with a password; correct or "
-                             "remove it: %.240s",
-                             key,
-                             json_string_value(refusal));
-}
-
-/* Lines are tried in runs, which are halved until a refused line stands alone. */
-static enum exit_status
-take_lines(const struct import *im, const char *section)
-{
-    const size_t size = json_array_size(json_object_get(im->file.lines, section));
-    enum exit_status status = EXIT_YES;
-
-    for (size_t i = 0, n = size, n_refused = 0; i < size && status == EXIT_YES;) {
-        json_t *some = additions(im, section, i, n);
-        json_t *refusal = n_refused < REFUSED_LINES_MAX ? refusal_of(im, json_incref(some)) : NULL;
-
-        if (refusal == NULL) {
-            (void)json_array_extend(im->changes, some);
-            i += n;
-            n *= 2;
-        } else if (n > 1) {
-            n /= 2;
-        } else {
-            status = leave_line(im, section, i++, refusal);
-            n_refused++;
-        }
-        json_decref(refusal);
-        json_decref(some);
-    }
-    return status;
-}
-
 /* Why the file is not worth a dry run, or NULL. */
 static const char *
 fault_of(const struct patroni_file *file)
@@ -226,22 +164,14 @@ fault_of(const struct patroni_file *file)
             return "allowed for pg_hba and pg_ident: a list of texts";
         }
     }
-    return n == 0 ? "it has nothing to take; allowed: a patroni.yml, or the output of patronictl "
-                    "show-config"
+    return n == 0 ? "it has nothing to take; allowed: a patroni.yml, the output of patronictl "
+                    "show-config, or a postgresql.conf"
            : n > DOCUMENT_ENTRIES_MAX ? DOCUMENT_TOO_BIG
                                       : NULL;
 }
 
-static void
-warn(const struct import *im, bool is_due, const char *text)
-{
-    if (is_due) {
-        (void)json_array_append_new(im->warnings, json_string(text));
-    }
-}
-
 static enum exit_status
-read_config(const struct import *im, json_t *config)
+read_config(struct import *im, json_t *config)
 {
     const struct context *c = im->ch->context;
     struct answers answers;
@@ -250,13 +180,13 @@ read_config(const struct import *im, json_t *config)
     if (picture == NULL) {
         return change_report(im->ch, EXIT_UNREACHABLE, "");
     }
-    patroni_file_read(config, picture_text(picture, "declaration.sync"), &im->file);
+    patroni_file_read(config, json_object_get(picture, "declaration"), &im->file);
     warn(im,
          json_object_get(config, "bootstrap") != NULL,
          "Patroni read bootstrap.dcs only once; for later changes, import the output of patronictl "
          "show-config too");
     warn(im,
-         strcmp(picture_text(picture, "declaration.failover"), "declared") == 0,
+         im->is_patronis && strcmp(picture_text(picture, "declaration.failover"), "declared") == 0,
          "Patroni fails over by itself, and this cluster waits for you; see HA_FAILOVER=auto");
     answers_free(&answers);
     const char *fault = fault_of(&im->file);
@@ -309,7 +239,6 @@ declare(const struct import *im)
     change_restart_clock(im->ch);
     enum exit_status status = document_post(im->ch, version, body, &answer);
 
-    warn(im, document_leaves_default_rule(im->changes), DOCUMENT_DEFAULT_RULE);
     if (status == EXIT_YES) {
         print_plan(im, json_object_get(answer, "diff"));
     }
@@ -337,15 +266,18 @@ enum exit_status
 settings_import(struct change *ch)
 {
     struct import im = {.ch = ch,
-                        .file = {json_object(), json_object(), json_object()},
+                        .file = {json_object(), json_object(), json_object(), PATRONI_NOWHERE},
                         .changes = json_array(),
                         .warnings = json_array()};
-    json_t *config = patroni_file_load(ch->context->options.words[1], ch->context->err);
+    json_t *config = import_file_load(
+        ch->context->options.words[1], im.file.left_out, &im.is_patronis, ch->context->err);
     enum exit_status status = config == NULL ? EXIT_USAGE : read_config(&im, config);
 
     status = status == EXIT_YES ? document_fetch(ch, "/hawser/document", &im.page) : status;
-    status = status == EXIT_YES ? take_lines(&im, "hba") : status;
-    status = status == EXIT_YES ? take_lines(&im, "ident") : status;
+    if (status == EXIT_YES) {
+        status = import_rules_take(
+            &(struct import_rules){ch, &im.file, im.page, im.changes, im.warnings});
+    }
     if (status == EXIT_YES) {
         take_settings(&im);
         status = declare(&im);

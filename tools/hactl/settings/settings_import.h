@@ -1,5 +1,5 @@
 /*
- * settings_import.h - hactl settings import: declares what fits of a configuration of Patroni.
+ * settings_import.h - hactl settings import: declares what fits of another server's settings.
  */
 #ifndef HA_TOOLS_HACTL_SETTINGS_IMPORT_H
 #define HA_TOOLS_HACTL_SETTINGS_IMPORT_H

@@ -1,0 +1,299 @@
+#include "tools/hactl/settings/import_rules.h"
+
+#include <string.h>
+
+#include "base/names.h"
+#include "store/document/document_mask.h"
+#include "tools/hactl/settings/document.h"
+#include "tools/hactl/settings/document_faults.h"
+
+#define REFUSED_LINES_MAX 50
+#define BLANKS " \t\n"
+#define TRUST "trust"
+#define LOCAL_END "local all all reject"
+#define HOST_END "host all all all reject"
+/* By this comment a later import knows that the dynamic configuration's rules were not in force. */
+#define MEMBERS_END HOST_END " # ends the pg_hba of a patroni.yml"
+/* A gateway has a remote address like its clients, so these mean the same for both. */
+#define SAME_AT_GATEWAYS "all 0.0.0.0/0 ::/0 ::0/0 127.0.0.1/* 127.0.0.0/8 ::1/128 localhost"
+
+static void
+warn(const struct import_rules *im, bool is_due, const char *text)
+{
+    if (is_due) {
+        (void)json_array_append_new(im->warnings, json_string(text));
+    }
+}
+
+static void
+leave(const struct import_rules *im, const char *section, size_t i, const char *why)
+{
+    char key[64];
+
+    (void)snprintf(key, sizeof key, "rule %zu of pg_%s", i + 1, section);
+    (void)json_object_set_new(im->file->left_out, key, json_string(why));
+}
+
+/* ---- the text of a rule ---- */
+
+/* Moves `*at` to the next field, which may be a list. Returns its length; 0 at a comment. */
+static size_t
+next_field(const char **at)
+{
+    const char *end = *at += strspn(*at, BLANKS);
+
+    for (bool is_quoted = false; *end != '\0' && (is_quoted || strchr(BLANKS "#", *end) == NULL);) {
+        is_quoted ^= *end == '"';
+        end += !is_quoted && *end == ',' ? 1 + strspn(end + 1, BLANKS) : 1;
+    }
+    return (size_t)(end - *at);
+}
+
+/* Field `n`, from 0, as far as it fits. */
+static const char *
+field_of(const char *line, unsigned n, char out[64])
+{
+    size_t len = next_field(&line);
+
+    for (; n > 0; n--) {
+        line += len;
+        len = next_field(&line);
+    }
+    (void)snprintf(out, 64, "%.*s", (int)len, line);
+    return out;
+}
+
+/* The rule with a password in the place of `trust`, or NULL for any other. Without the rule, its
+ * clients would meet the later ones, which may reject them. */
+static json_t *
+with_password(const char *line)
+{
+    const char *method = line;
+    size_t method_len = 0;
+
+    for (const char *at = line; next_field(&at) > 0; at += method_len) {
+        method = at;
+        method_len = next_field(&at);
+    }
+    return method_len == strlen(TRUST) && strncmp(method, TRUST, method_len) == 0
+               ? json_sprintf("%.*sscram-sha-256", (int)(method - line), line)
+               : NULL;
+}
+
+/* ---- what an agent accepts ---- */
+
+/* The changes that add `n` of the lines, less comments. */
+static json_t *
+additions(const json_t *lines, const char *section, size_t first, size_t n)
+{
+    json_t *changes = json_array();
+
+    for (size_t i = first; i < first + n && i < json_array_size(lines); i++) {
+        const char *line = json_string_value(json_array_get(lines, i));
+
+        line += strspn(line, BLANKS);
+        size_t len = strlen(line);
+
+        while (len > 0 && strchr(BLANKS, line[len - 1]) != NULL) {
+            len--;
+        }
+        if (len > 0 && line[0] != '#') {
+            json_t *tidy = json_stringn(line, len);
+
+            (void)json_array_append_new(
+                changes, document_change("add", section, NULL, NULL, json_string_value(tidy)));
+            json_decref(tidy);
+        }
+    }
+    return changes;
+}
+
+/* Lines are tried in runs, which are halved until a refused line stands alone. A map that is left
+ * out admits nobody more, but an access rule that is left out may have rejected somebody. */
+static enum exit_status
+sift(const struct import_rules *im, const char *section, json_t *lines, json_t *taken)
+{
+    const size_t size = json_array_size(lines);
+    enum exit_status status = EXIT_YES;
+
+    for (size_t i = 0, n = size, n_refused = 0; i < size && status == EXIT_YES;) {
+        json_t *some = additions(lines, section, i, n);
+        json_t *refusal = n_refused < REFUSED_LINES_MAX
+                              ? document_faults_ask(im->ch, DOCUMENT_ANY_VERSION, some)
+                              : NULL;
+
+        if (refusal == NULL) {
+            (void)json_array_extend(taken, some);
+            i += n;
+            n *= 2;
+        } else if (n > 1) {
+            n /= 2;
+        } else if (strcmp(section, "ident") == 0) {
+            leave(im, section, i++, json_string_value(refusal));
+            n_refused++;
+        } else {
+            status = change_fail(im->ch,
+                                 EXIT_REFUSED,
+                                 "without rule %zu of pg_hba other clients could log in than at "
+                                 "the source; correct or remove it: %.240s",
+                                 i + 1,
+                                 json_string_value(refusal));
+        }
+        json_decref(refusal);
+        json_decref(some);
+    }
+    return status;
+}
+
+/* ---- the declared rules ---- */
+
+/* Their texts, with secrets masked; to be released. */
+static json_t *
+declared_lines(const struct import_rules *im, const char *section)
+{
+    json_t *lines = json_array();
+    const json_t *entry;
+    size_t i;
+
+    json_array_foreach(json_object_get(im->page, "entries"), i, entry)
+    {
+        if (strcmp(picture_text(entry, "section"), section) == 0) {
+            (void)json_array_append(lines, json_object_get(entry, "value"));
+        }
+    }
+    return lines;
+}
+
+static void
+replace(const struct import_rules *im, const char *section, json_t *taken)
+{
+    json_t *declared = declared_lines(im, section);
+    json_t *kept = json_pack("{s:b, s:b}", HOST_END, true, MEMBERS_END, true);
+    char shown[DOCUMENT_SHOWN_MAX];
+    size_t n_gone = 0;
+
+    for (size_t i = 0; i < json_array_size(taken); i++) {
+        document_mask_text(picture_text(json_array_get(taken, i), "value"), shown, sizeof shown);
+        (void)json_object_set_new(kept, shown, json_true());
+    }
+    for (size_t i = json_array_size(declared); i > 0; i--) {
+        json_t *removal = document_change("remove", section, NULL, NULL, NULL);
+
+        (void)json_object_set_new(removal, "line", json_integer((json_int_t)i));
+        (void)json_array_append_new(im->changes, removal);
+        n_gone += json_object_get(kept, json_string_value(json_array_get(declared, i - 1))) == NULL;
+    }
+    (void)json_array_extend(im->changes, taken);
+    if (n_gone > 0) {
+        (void)json_array_append_new(
+            im->warnings,
+            json_sprintf("of the rules of pg_%s that were declared, the file lacks %zu, and they "
+                         "are removed; hactl settings revert brings them back",
+                         section,
+                         n_gone));
+    }
+    json_decref(kept);
+    json_decref(declared);
+}
+
+/* ---- pg_hba ---- */
+
+static void
+warn_of_gateways(const struct import_rules *im, const json_t *taken)
+{
+    bool has_address = false;
+    bool has_tls = false;
+    char field[64];
+
+    for (size_t i = 0; i < json_array_size(taken); i++) {
+        const char *line = picture_text(json_array_get(taken, i), "value");
+
+        has_tls |= names_contain("hostssl hostnossl", field_of(line, 0, field));
+        has_address |= strcmp(field, "local") != 0 &&
+                       !names_contain(SAME_AT_GATEWAYS, field_of(line, 3, field));
+    }
+    warn(im,
+         has_address,
+         "some rules name addresses, and a server sees a gateway's address instead of its "
+         "client's. So all clients of a gateway are admitted or refused alike, wherever they are; "
+         "to tell them apart, see PGPOOL_HBA and the firewall");
+    warn(im,
+         has_tls,
+         "some rules depend on TLS, which the poolers demand of their clients only with "
+         "HA_GATEWAY_LOGINS=strict");
+}
+
+static enum exit_status
+take_hba(const struct import_rules *im, json_t *lines)
+{
+    const enum patroni_place place = im->file->hba_place;
+    json_t *taken = json_array();
+
+    for (size_t i = 0; i < json_array_size(lines); i++) {
+        const char *line = json_string_value(json_array_get(lines, i));
+        json_t *safer = strstr(line, "# without password") == NULL ? with_password(line) : NULL;
+
+        if (safer != NULL) {
+            (void)json_array_set_new(lines, i, safer);
+            leave(im, "hba", i, "only its trust: these clients need a password here");
+        }
+    }
+    const enum exit_status status = sift(im, "hba", lines, taken);
+
+    warn_of_gateways(im, taken);
+    warn(im,
+         place == PATRONI_OF_BOOTSTRAP,
+         "Patroni added bootstrap.pg_hba only once, behind initdb's rules for local clients, which "
+         "are not taken; compare hactl hba with the source's pg_hba.conf");
+    (void)json_array_append_new(taken, document_change("add", "hba", NULL, NULL, LOCAL_END));
+    (void)json_array_append_new(
+        taken,
+        document_change(
+            "add", "hba", NULL, NULL, place == PATRONI_OF_MEMBER ? MEMBERS_END : HOST_END));
+    replace(im, "hba", taken);
+    json_decref(taken);
+    return status;
+}
+
+static enum exit_status
+take_hba_if_in_force(const struct import_rules *im)
+{
+    json_t *lines = json_object_get(im->file->lines, "hba");
+    json_t *declared = declared_lines(im, "hba");
+    const size_t n = json_array_size(declared);
+    const bool is_outranked =
+        im->file->hba_place == PATRONI_OF_CLUSTER && n > 0 &&
+        strcmp(json_string_value(json_array_get(declared, n - 1)), MEMBERS_END) == 0;
+
+    json_decref(declared);
+    warn(im,
+         lines == NULL && n == 0,
+         "the file has no access rules, and by default every role logs in from everywhere with its "
+         "password; to take the source's: hactl hba load pg_hba.conf, and then hactl hba add "
+         "'" HOST_END "'");
+    warn(im,
+         is_outranked,
+         "the file's pg_hba is left out: the declared rules are a patroni.yml's own, which outrank "
+         "it in Patroni. To take it all the same, remove the last rule with hactl hba remove");
+    if (is_outranked) {
+        (void)json_object_set_new(
+            im->file->left_out, "pg_hba", json_string("a patroni.yml's own rules outrank it"));
+    }
+    return lines == NULL || is_outranked ? EXIT_YES : take_hba(im, lines);
+}
+
+enum exit_status
+import_rules_take(const struct import_rules *im)
+{
+    json_t *maps = json_object_get(im->file->lines, "ident");
+    enum exit_status status = take_hba_if_in_force(im);
+
+    if (status == EXIT_YES && maps != NULL) {
+        json_t *taken = json_array();
+
+        status = sift(im, "ident", maps, taken);
+        replace(im, "ident", taken);
+        json_decref(taken);
+    }
+    return status;
+}
