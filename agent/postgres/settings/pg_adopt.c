@@ -28,6 +28,7 @@ enum {
     CERTIFICATE,
     CRON_HOST,
     CRON_WORKERS,
+    MAINTENANCE,
     MAX_WAL,
     WAL_KEEP,
     SLOT_KEEP,
@@ -44,6 +45,7 @@ static const char *const NAMES[] = {"shared_preload_libraries",
                                     "ssl_cert_file",
                                     "cron.host",
                                     "cron.use_background_workers",
+                                    "maintenance_work_mem",
                                     "max_wal_size",
                                     "wal_keep_size",
                                     "max_slot_wal_keep_size",
@@ -140,33 +142,24 @@ needs_cron_workers(const struct postgres *pg,
 
 /* A server does not start with more reserved connections than it has, whoever has set them. */
 static void
-read_connections(struct postgres *pg, const struct reading *files)
+read_connections(struct postgres *pg, const struct reading *files, const struct reading *altered)
 {
-    struct reading altered = {.skipped = pg->paths.settings};
-
-    read_file(&altered, pg->config.pgdata, "postgresql.auto.conf");
-    const char *most = configured(pg, files, &altered, CONNECTIONS);
+    const char *most = configured(pg, files, altered, CONNECTIONS);
 
     pg->adopted->max_connections = most[0] == '\0' ? CONNECTIONS_DEFAULT : strtoul(most, NULL, 0);
-    pg->adopted->has_reserve = configured(pg, files, &altered, FOR_SUPERUSERS)[0] != '\0' ||
-                               configured(pg, files, &altered, FOR_ROLES)[0] != '\0';
-    pg->adopted->needs_cron_workers = needs_cron_workers(pg, files, &altered);
-    reading_free(&altered);
+    pg->adopted->has_reserve = configured(pg, files, altered, FOR_SUPERUSERS)[0] != '\0' ||
+                               configured(pg, files, altered, FOR_ROLES)[0] != '\0';
+    pg->adopted->needs_cron_workers = needs_cron_workers(pg, files, altered);
 }
 
-/* Of a setting that counts megabytes. */
-static uint64_t
-bytes_of(const char *value)
+static void
+warn_of_size(struct postgres *pg, const char *name, const char *value)
 {
-    static const char PREFIXES[] = "BkMGT";
-    char *unit;
-    const double n = strtod(value, &unit);
+    char risk[PG_SIZES_RISK_MAX];
 
-    unit += strspn(unit, BLANKS);
-    const char *prefix = strchr(PREFIXES, *unit == '\0' ? 'M' : *unit);
-    const double bytes = prefix == NULL ? 0 : n * (double)(1ULL << (10 * (prefix - PREFIXES)));
-
-    return bytes > 0 && bytes < (double)INT64_MAX ? (uint64_t)bytes : 0;
+    if (pg_sizes_risk(name, value, risk) != NULL) {
+        pg_log(pg, LOG_LEVEL_WARN, "setting_unsafe", "with %s=%s %s", name, value, risk);
+    }
 }
 
 void
@@ -187,8 +180,8 @@ pg_adopt_read_wal(struct postgres *pg)
         most = sized.value;
     }
     pg->adopted->wal = (struct pg_wal_terms){
-        .keep_bytes = bytes_of(keep[0] != '\0' ? keep : PG_WAL_KEEP_DEFAULT),
-        .max_bytes = bytes_of(most[0] != '\0' ? most : MAX_WAL_DEFAULT),
+        .keep_bytes = pg_user_conf_bytes(keep[0] != '\0' ? keep : PG_WAL_KEEP_DEFAULT, 'M'),
+        .max_bytes = pg_user_conf_bytes(most[0] != '\0' ? most : MAX_WAL_DEFAULT, 'M'),
         .has_slot_limit = configured(pg, &REPLACED, &altered, SLOT_KEEP)[0] != '\0',
     };
     reading_free(&files);
@@ -200,8 +193,10 @@ void
 pg_adopt_read(struct postgres *pg)
 {
     struct reading r = {.skipped = pg->paths.settings};
+    struct reading altered = {.skipped = pg->paths.settings};
 
     read_file(&r, pg->config.pgdata, "postgresql.conf");
+    read_file(&altered, pg->config.pgdata, "postgresql.auto.conf");
     *pg->adopted = (struct pg_adopted){
         .is_logical = strcasecmp(value_of(&r, WAL_LEVEL), "logical") == 0,
         .max_wal_senders = strtoul(value_of(&r, SENDERS), NULL, 0),
@@ -209,7 +204,9 @@ pg_adopt_read(struct postgres *pg)
         .sizes = r.sizes,
     };
     pg_sizes_measure(pg, &pg->adopted->sizes);
-    read_connections(pg, &r);
+    read_connections(pg, &r, &altered);
+    warn_of_size(pg, NAMES[MAINTENANCE], configured(pg, &r, &altered, MAINTENANCE));
+    reading_free(&altered);
     pg_adopt_read_wal(pg);
     if (r.values[CERTIFICATE].len != 0) {
         pg_log(pg,

@@ -11,6 +11,8 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "base/system/small_file.h"
+
 #define GROUPS "/sys/fs/cgroup"
 #define GROUPS_V1 GROUPS "/memory"
 
@@ -34,6 +36,21 @@ read_limit(const char *root, const char *group, const char *name)
     const uint64_t bytes = strtoull(text, &end, 10);
 
     return strcmp(text, "max") == 0 ? UINT64_MAX : *end == '\0' ? bytes : 0;
+}
+
+/* Version 1 tells the lowest limit of all groups above, also of those that a container cannot see.
+ * UINT64_MAX = there is none. */
+static uint64_t
+read_limit_above(const char *group)
+{
+    static const char MARK[] = "\nhierarchical_memory_limit ";
+    char text[4096] = "\n";
+
+    (void)small_file_read(text + 1, sizeof text - 1, GROUPS_V1 "%s/memory.stat", group);
+    const char *at = strstr(text, MARK);
+    const uint64_t bytes = at == NULL ? 0 : strtoull(at + strlen(MARK), NULL, 10);
+
+    return bytes == 0 ? UINT64_MAX : bytes;
 }
 
 /* The path in the line of /proc/self/cgroup that has `mark`; "" where there is none. */
@@ -76,10 +93,11 @@ pg_machine_memory_mb(void)
         *end = '\0';
         const uint64_t hard = is_v1 ? read_limit(GROUPS_V1, group, "memory.limit_in_bytes")
                                     : read_limit(GROUPS, group, "memory.max");
-        const uint64_t soft = is_v1 ? hard : read_limit(GROUPS, group, "memory.high");
+        const uint64_t other =
+            is_v1 ? read_limit_above(group) : read_limit(GROUPS, group, "memory.high");
 
         bytes = MIN(bytes, hard);
-        bytes = MIN(bytes, soft);
+        bytes = MIN(bytes, other);
     }
     return bytes >> 20;
 }

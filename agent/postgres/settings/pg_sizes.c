@@ -11,19 +11,26 @@
 #include "agent/postgres/settings/pg_machine.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 
+/* A parallel index build or VACUUM may keep all of maintenance_work_mem in /dev/shm, and each of
+ * PostgreSQL's eight parallel workers may belong to another one. */
+#define SHM_PERCENT 12
+#define DEFAULT_MAINTENANCE_MB 64
+#define SHM "/dev/shm"
+
 /* The upper bounds keep a start, a shutdown's checkpoint and a crash recovery short. */
 static const struct {
     const char *name;
     const char *of_initdb; /* "" = initdb writes no line */
     unsigned memory_percent;
     unsigned disk_percent; /* at most; 0 = no bound */
-    unsigned shm_percent;  /* the same: a parallel VACUUM has its memory in /dev/shm */
+    unsigned shm_percent;  /* the same for /dev/shm */
     unsigned least_mb;
     unsigned most_mb;
 } SIZES[PG_SIZE_COUNT] = {
     [PG_SIZE_BUFFERS] = {"shared_buffers", "128MB", 25, 0, 0, 16, 8192},
     [PG_SIZE_CACHE] = {"effective_cache_size", "", 75, 0, 0, 48, 1U << 23},
-    [PG_SIZE_MAINTENANCE] = {"maintenance_work_mem", "", 5, 0, 50, 64, 1024},
+    [PG_SIZE_MAINTENANCE] =
+        {"maintenance_work_mem", "", 5, 0, SHM_PERCENT, DEFAULT_MAINTENANCE_MB, 1024},
     [PG_SIZE_MAX_WAL] = {"max_wal_size", "1GB", 200, 10, 0, 256, 4096},
     [PG_SIZE_MIN_WAL] = {"min_wal_size", "80MB", 10, 2, 0, 80, 1024},
 };
@@ -85,13 +92,32 @@ pg_sizes_measure(struct postgres *pg, struct pg_sizes *sizes)
     (void)snprintf(wal, sizeof wal, "%s/pg_wal", pg->config.pgdata);
     sizes->memory_mb = pg_machine_memory_mb();
     sizes->disk_mb = pg_machine_disk_mb(wal);
-    sizes->shm_mb = pg_machine_disk_mb("/dev/shm");
+    sizes->shm_mb = pg_machine_disk_mb(SHM);
     if (sizes->memory_mb == 0 && is_on(pg, sizes)) {
         pg_log(pg,
                LOG_LEVEL_INFO,
                "settings",
                "the memory limit in /sys/fs/cgroup is unreadable: initdb's sizes stay");
     }
+}
+
+const char *
+pg_sizes_risk(const char *name, const char *value, char out[PG_SIZES_RISK_MAX])
+{
+    const uint64_t mb = pg_user_conf_bytes(value, 'k') >> 20;
+
+    if (index_of(name) != PG_SIZE_MAINTENANCE || mb <= DEFAULT_MAINTENANCE_MB) {
+        return NULL;
+    }
+    const uint64_t shm_mb = pg_machine_disk_mb(SHM);
+
+    (void)snprintf(
+        out,
+        PG_SIZES_RISK_MAX,
+        "a parallel index build or VACUUM can fail, because each may take that much of " SHM
+        ", which has %llu MB",
+        (unsigned long long)shm_mb);
+    return shm_mb != 0 && mb > shm_mb / 2 ? out : NULL;
 }
 
 /* The smaller of `mb` and that share of a resource, which is then the reason. */
@@ -133,7 +159,7 @@ pg_sizes_get(const struct postgres *pg,
     *out = (struct pg_size){.why = "sized: the upper bound"};
     mb = bound(mb, SIZES[i].memory_percent, (sizes->memory_mb * share + 99) / 100, "memory", out);
     mb = bound(mb, SIZES[i].disk_percent, (sizes->disk_mb * share + 99) / 100, "disk", out);
-    mb = bound(mb, SIZES[i].shm_percent, sizes->shm_mb, "/dev/shm", out);
+    mb = bound(mb, SIZES[i].shm_percent, sizes->shm_mb, SHM, out);
     if (mb < SIZES[i].least_mb) {
         mb = SIZES[i].least_mb;
         *out = (struct pg_size){.why = "sized: the lower bound"};

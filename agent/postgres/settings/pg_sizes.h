@@ -46,6 +46,11 @@ int pg_sizes_turn_on(const struct postgres *pg, const char *pgdata, struct err *
 void pg_sizes_take_line(struct pg_sizes *sizes, const char *name, const char *value);
 void pg_sizes_measure(struct postgres *pg, struct pg_sizes *sizes);
 
+#define PG_SIZES_RISK_MAX 160
+
+/* As pg_user_conf_risk(), for a size that is too large for this machine. Gives `out` or NULL. */
+const char *pg_sizes_risk(const char *name, const char *value, char out[PG_SIZES_RISK_MAX]);
+
 /* False for a setting that is not left to sizing. */
 bool pg_sizes_get(const struct postgres *pg,
                   const struct pg_sizes *sizes,

@@ -199,6 +199,20 @@ pg_user_conf_percent(const char *value)
     return *end == '\0' && n >= 1 && n <= 100 ? (unsigned)n : 0;
 }
 
+uint64_t
+pg_user_conf_bytes(const char *value, char bare)
+{
+    static const char PREFIXES[] = "BkMGT";
+    char *unit;
+    const double n = strtod(value, &unit);
+
+    unit += strspn(unit, " \t");
+    const char *prefix = strchr(PREFIXES, *unit == '\0' ? bare : *unit);
+    const double bytes = prefix == NULL ? 0 : n * (double)(1ULL << (10 * (prefix - PREFIXES)));
+
+    return bytes > 0 && bytes < (double)INT64_MAX ? (uint64_t)bytes : 0;
+}
+
 /* --- a set --- */
 
 void

@@ -103,6 +103,9 @@ bool pg_user_conf_is_too_low(const char *name, const char *value);
 /* A whole number from 1 to 100; 0 for any other text. */
 unsigned pg_user_conf_percent(const char *value);
 
+/* Of a size; 0 for any other text. `bare` is the unit of a number without one: 'k' or 'M'. */
+uint64_t pg_user_conf_bytes(const char *value, char bare);
+
 /* True for the ways in which PostgreSQL lets one write `off`; false for NULL. */
 bool pg_user_conf_is_off(const char *value);
 

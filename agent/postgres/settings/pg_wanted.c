@@ -9,6 +9,7 @@
 #include "agent/postgres/settings/pg_given_file.h"
 #include "agent/postgres/settings/pg_judge.h"
 #include "agent/postgres/settings/pg_least.h"
+#include "agent/postgres/settings/pg_sizes.h"
 #include "agent/postgres/settings/pg_syntax.h"
 #include "agent/postgres/sql/pg_text.h"
 
@@ -312,9 +313,11 @@ judge_entries(struct change *c, struct err *warning, struct err *err)
         }
         const char *fault = pg_user_conf_fault(e.name, e.value);
         const char *risk = pg_user_conf_risk(e.name, e.value);
+        char too_large[PG_SIZES_RISK_MAX];
         const size_t len = strlen(warning->text);
 
         c->only_removes = false;
+        risk = risk != NULL ? risk : pg_sizes_risk(e.name, e.value, too_large);
         if (fault == NULL && origin_of(e.scope) != PG_ORIGIN_ALL &&
             (pg_least_index(e.name) < PG_LEAST_COUNT || strcmp(e.name, "wal_level") == 0)) {
             fault = "a standby needs its primary's value, and any member may become the primary; "

@@ -45,7 +45,7 @@ def sizes_follow_the_machine_unless_they_are_given(run):
 
     node.exec("sed", "-i", "/^hawser.sizing/d", conf)  # as earlier releases leave the file
     node.exec("sed", "-i", "1i effective_cache_size = 77MB", conf)
-    node.exec("mount", "-o", "remount,size=160m", "/dev/shm")
+    node.exec("mount", "-o", "remount,size=670m", "/dev/shm")
     restart_with_limit(run, node, 2 << 30)
     check(sizes(node) == ["128MB", "77MB", "64MB"], f"{sizes(node)}")
     run.hactl("settings", "set", "hawser.sizing=on")
@@ -55,6 +55,42 @@ def sizes_follow_the_machine_unless_they_are_given(run):
     run.hactl("settings", "set", "maintenance_work_mem=9MB", "hawser.machine_percent=1")
     wait_shown([node], "maintenance_work_mem", "9MB")
     wait_shown([node], "max_wal_size", "256MB")
+
+
+@scenario
+def sizes_fit_a_limit_above_the_container(run):
+    """With cgroup v1 only memory.stat tells that limit; with v2 a group further up may be seen."""
+    node = run.cluster(nodes=1).nodes[0]
+
+    def buffers_with(script):
+        node.exec("sh", "-ec", f"cd /sys/fs/cgroup; rm -rf ./*; {script}")
+        run.hactl("restart", node.name)
+        node.lab.wait_primary()
+        return sizes(node)[0]
+    for own, above, wanted in (2 ** 63 - 4096, 1 << 30, "256MB"), (768 << 20, 1 << 30, "192MB"):
+        got = buffers_with(
+            f"mkdir memory; echo {own} >memory/memory.limit_in_bytes; printf 'cache 0\\n"
+            f"hierarchical_memory_limit {above}\\nhierarchical_memsw_limit 1\\n' >memory/memory.stat")
+        check(got == wanted, f"{got} under {own} and {above}")
+    got = buffers_with(f"echo max >memory.max; echo {640 << 20} >memory.high")
+    check(got == "160MB", f"{got} under memory.high")
+
+
+@scenario
+def parallel_maintenance_fits_dev_shm_or_is_warned_of(run):
+    """Each of PostgreSQL's eight parallel workers may belong to another index build."""
+    node = run.cluster(nodes=1).nodes[0]
+    for shm_mb, wanted in (64, "64MB"), (256, "64MB"), (1024, "122MB"):
+        node.exec("mount", "-o", f"remount,size={shm_mb}m", "/dev/shm")
+        restart_with_limit(run, node, 4 << 30)
+        check(sizes(node)[2] == wanted, f"{sizes(node)} with {shm_mb} MB")
+    for value, is_warned in ("512MB", False), ("500000", False), ("600000", True), ("1 GB", True):
+        said = run.hactl("settings", "set", f"maintenance_work_mem={value}")
+        check(("/dev/shm, which has 1024 MB" in said) == is_warned, f"{value}: {said}")
+    run.hactl("settings", "unset", "maintenance_work_mem")
+    node.sql("ALTER SYSTEM SET maintenance_work_mem = '700MB'")
+    run.hactl("restart", node.name)
+    node.wait_logged("with maintenance_work_mem=700MB a parallel")
 
 
 @scenario

@@ -96,8 +96,7 @@ def after_an_import_the_same_logins_succeed_as_at_the_source(run):
                  saw=lambda: logins(node, 5432) ^ wanted)
     check(len(outcomes) >= len(SHAPES), f"the lists hardly differ: {outcomes}")
     has_all(imported(run, SHAPES[1](OPEN)), "outrank", "nothing to change")
-    wait_for("a sound status", lambda: node.lab.hactl("status").returncode == 0, 20,
-             saw=lambda: node.lab.hactl("status").stdout)
+    has_all(node.lab.hactl("status").stdout, "Writes work")
 
 
 @scenario
