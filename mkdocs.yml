@@ -37,10 +37,11 @@ nav:
       - With Compose: install/compose.md
       - From source: install/source.md
       - Build other images: install/images.md
-  - Move in:
+  - Move in and out:
       - Import a running server: install/import.md
       - From Patroni or the official image: install/migrating.md
       - From migasfree-swarm: install/migasfree.md
+      - Move out to a plain PostgreSQL: install/moving-out.md
   - Connect:
       - Choose a gateway: guide/connections.md
       - Read fresh data on standbys: guide/fresh-reads.md
