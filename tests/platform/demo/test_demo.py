@@ -24,7 +24,7 @@ ln -s /nowhere /etc/rc2.d/S01pgpool2
 }
 MACHINE = """mount --bind "$1/etc" /etc
 mount -t overlay -o "lowerdir=/usr/sbin,upperdir=$1/sbin,workdir=$1/work" overlay /usr/sbin
-PATH=$1/bin:/usr/bin exec tools/dev/install-packages demo"""
+PATH=$1/bin:/usr/bin exec tools/dev/install-packages $2"""
 
 
 @pytest.fixture
@@ -85,15 +85,15 @@ def test_ctrl_c_leaves_nothing_of_the_demo(demo, place):
     wait_for("its processes to end", lambda: not any(p.alive() for p in started), 10)
 
 
-def install(folder, fault=""):
+def install(folder, fault="", fakes=(), words="demo"):
     for name in ("bin", "sbin", "work", "etc/rc2.d", "etc/systemd/system/multi-user.target.wants"):
         (folder / name).mkdir(parents=True)
     (folder / "etc/systemd/system/multi-user.target.wants/ssh.service").symlink_to("/nowhere")
     (folder / "bin/awk").symlink_to(os.path.realpath("/usr/bin/awk"))  # a link through /etc
-    for name, text in FAKES.items():
+    for name, text in {**FAKES, **dict(fakes)}.items():
         (folder / "bin" / name).write_text(f"#!/bin/bash\n{text}\n")
         (folder / "bin" / name).chmod(0o755)
-    return labs.run("unshare", "--mount", "sh", "-ec", MACHINE, "sh", str(folder), cwd=ROOT,
+    return labs.run("unshare", "--mount", "sh", "-ec", MACHINE, "sh", str(folder), words, cwd=ROOT,
                     check=False, env={**os.environ, "FAULT": fault})
 
 
@@ -109,6 +109,21 @@ def test_the_demo_installs_its_own_group_and_enables_no_service(tmp_path):
     assert (tmp_path / "etc/asked").read_text().endswith("--no-install-recommends pgpool2\n")
     assert "installing: 40 %" in done.stderr
     assert enabled(tmp_path) == ["ssh.service"]
+
+
+@pytest.mark.default
+@pytest.mark.parametrize("installed, known, major", [
+    ("none", "postgresql*-16|docker-cli", 16), ("postgresql-14", "postgresql*-16", 16),
+    ("postgresql-18", "postgresql*-1[68]", 18)])
+def test_the_packages_are_those_of_the_distributions_postgresql(tmp_path, installed, known, major):
+    """Its own is 16. An installed server counts if its headers can be had."""
+    said = install(tmp_path, words="--check full", fakes={
+        "dpkg-query": f'[ "${{@: -1}}" = {installed} ] && echo -n installed',
+        "apt-cache": 'case $2 in postgresql) echo "  Depends: postgresql-16" ;; '
+                     f'{known}) echo "Package: $2" ;; esac'}).stderr
+    assert f" postgresql-server-dev-{major} " in said
+    assert set(re.findall(r"postgresql-[a-z-]*([0-9A-Z]+)", said)) == {str(major)}
+    assert ("docker-cli" in said) == ("docker-cli" in known)
 
 
 @pytest.mark.default
