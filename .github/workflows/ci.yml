@@ -66,3 +66,56 @@ jobs:
           name: release
           path: release.tar
           retention-days: 7
+
+  # On a tag, the images go to the repository's own packages. The repository's variable
+  # IMAGE_REGISTRY names the host of those: docs/install/release.md.
+  images:
+    if: github.ref_type == 'tag'
+    needs: [test, release]
+    strategy:
+      matrix:
+        include:
+          - {processor: amd64, runner: ubuntu-24.04}
+          - {processor: arm64, runner: ubuntu-24.04-arm}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    permissions:
+      contents: read
+      packages: write
+    env:
+      REGISTRY: ${{ vars.IMAGE_REGISTRY }}
+      PROCESSOR: ${{ matrix.processor }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: docker login "${REGISTRY:?set the variable IMAGE_REGISTRY}" -u "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+        env:
+          TOKEN: ${{ github.token }}
+      - run: tools/make-release images --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
+      # This fails for a tag that is not the version of meson.build.
+      - run: |
+          for name in database pgpool pgbouncer; do
+            image=hawser-$name:${GITHUB_REF_NAME#v}
+            docker tag "$image" "$REGISTRY/${GITHUB_REPOSITORY,,}/$image-$PROCESSOR"
+            docker push "$REGISTRY/${GITHUB_REPOSITORY,,}/$image-$PROCESSOR"
+          done
+
+  # One name for both processors, which appears only when both are there.
+  publish:
+    needs: images
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      packages: write
+    env:
+      REGISTRY: ${{ vars.IMAGE_REGISTRY }}
+    steps:
+      - run: docker login "$REGISTRY" -u "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+        env:
+          TOKEN: ${{ github.token }}
+      - run: |
+          for name in database pgpool pgbouncer; do
+            image=$REGISTRY/${GITHUB_REPOSITORY,,}/hawser-$name:${GITHUB_REF_NAME#v}
+            docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"
+          done
