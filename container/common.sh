@@ -44,7 +44,7 @@ find_major() {
         major=$(dependencies 'postgresql-[0-9]*' postgresql)
         major=${major#postgresql-}
     fi
-    [[ $major =~ ^1[3-8]$ ]] || die "PG_MAJOR=$major: allowed: 13 to 18"
+    [[ $major =~ ^1[3-9]$ ]] || die "PG_MAJOR=$major: allowed: 13 to 19"
     [ -n "$(apt-cache search --names-only "^postgresql-server-dev-$major\$")" ] ||
         die "PG_MAJOR=$major: the package sources of BASE have no postgresql-server-dev-$major;" \
             "allowed: the major of its release, or a BASE such as postgres:$major (docs/install/images.md)"

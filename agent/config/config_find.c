@@ -17,7 +17,7 @@
 #include "fence/pulse_page.h"
 
 #define PG_MAJOR_MIN 13
-#define PG_MAJOR_MAX 18
+#define PG_MAJOR_MAX 19
 
 /* True when dir/name can be read (or, as a program, be run); its path goes to `out`. */
 static bool

@@ -34,7 +34,7 @@ struct pooler_login;
 struct postgres;
 
 /*
- * Checks binaries, version (13 to 18), PGDATA's owner and mode, POSTGRESQL_CONF and
+ * Checks binaries, version (13 to 19), PGDATA's owner and mode, POSTGRESQL_CONF and
  * POSTGRES_INITDB_ARGS. Starts nothing and changes nothing. The text of an error tells what to do.
  */
 int postgres_check(const struct postgres_config *config, struct err *err) HA_MUST_CHECK;

@@ -104,7 +104,6 @@ on_signal(int signum, siginfo_t *info, void *context)
     struct held_signal *held = signum == SIGINT ? &cancel : &terminate;
     const int saved = errno;
 
-    (void)context;
     if (is_wait_guarded && info->si_pid != PostmasterPid) {
         held->is_due = true;
         fence_cut_in_handler();
@@ -112,7 +111,11 @@ on_signal(int signum, siginfo_t *info, void *context)
         if (is_wait_guarded && fence_has_client()) {
             __atomic_store_n(&fence_shared->shows_unconfirmed, 1, __ATOMIC_SEQ_CST);
         }
-        held->core.sa_handler(signum);
+        if ((held->core.sa_flags & SA_SIGINFO) != 0) { /* from PostgreSQL 19 on */
+            held->core.sa_sigaction(signum, info, context);
+        } else {
+            held->core.sa_handler(signum);
+        }
     }
     errno = saved;
 }
@@ -125,8 +128,7 @@ replace_handler(int signum, struct held_signal *held)
 
     (void)sigaction(signum, NULL, &held->core);
     own = held->core;
-    if (own.sa_handler != SIG_IGN && own.sa_handler != SIG_DFL &&
-        (own.sa_flags & SA_SIGINFO) == 0) {
+    if (own.sa_handler != SIG_IGN && own.sa_handler != SIG_DFL) {
         own.sa_sigaction = on_signal;
         own.sa_flags |= SA_SIGINFO;
         (void)sigaction(signum, &own, NULL);
@@ -151,6 +153,12 @@ guard_wait(void)
     CHECK_FOR_INTERRUPTS();
 }
 
+#if PG_VERSION_NUM >= 190000
+#define CALL_HANDLER(handler, signal) handler(signal, &(pg_signal_info){0})
+#else
+#define CALL_HANDLER(handler, signal) handler(signal)
+#endif
+
 /* Not through the handler of a background worker, which may raise FATAL: that is a PANIC here. */
 static void
 end_guard(void)
@@ -158,11 +166,11 @@ end_guard(void)
     is_wait_guarded = false;
     if (terminate.is_due) {
         terminate.is_due = false;
-        die(SIGTERM);
+        CALL_HANDLER(die, SIGTERM);
     }
     if (cancel.is_due) {
         cancel.is_due = false;
-        StatementCancelHandler(SIGINT);
+        CALL_HANDLER(StatementCancelHandler, SIGINT);
     }
 }
 

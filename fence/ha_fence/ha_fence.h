@@ -9,7 +9,7 @@
  * Not active in recovery, in single-user and bootstrap mode and in pg_upgrade. On a primary
  * every fault of the page means "no lease".
  *
- * PostgreSQL 13 to 18, from one source. Include after postgres.h.
+ * PostgreSQL 13 to 19, from one source. Include after postgres.h.
  */
 #ifndef HA_FENCE_HA_FENCE_H
 #define HA_FENCE_HA_FENCE_H

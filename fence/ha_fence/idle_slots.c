@@ -18,6 +18,7 @@
 #include "utils/memutils.h"
 
 #include "fence/ha_fence/ha_fence.h"
+#include "fence/ha_fence/slot_owner.h"
 
 #define SITE_SLOT "other_site" /* the agent's PG_SITE_SLOT */
 #define NS_PER_S 1000000000U
@@ -41,7 +42,7 @@ release(ReplicationSlot *slot, bool with_catalogs)
     }
     if (slot->in_use && LWLockConditionalAcquire(ProcArrayLock, LW_EXCLUSIVE)) {
         SpinLockAcquire(&slot->mutex);
-        if (slot->active_pid == 0 && SlotIsPhysical(slot)) {
+        if (slot_owner_pid(slot) == 0 && SlotIsPhysical(slot)) {
             slot->data.xmin = slot->effective_xmin = InvalidTransactionId;
             if (with_catalogs) {
                 slot->data.catalog_xmin = slot->effective_catalog_xmin = InvalidTransactionId;
@@ -94,7 +95,7 @@ fence_idle_slots_release(void)
             (!TransactionIdIsValid(slot->data.xmin) &&
              !TransactionIdIsValid(slot->data.catalog_xmin))) {
             uses[i] = (struct slot_use){0};
-        } else if (slot->active_pid != 0) {
+        } else if (slot_owner_pid(slot) != 0) {
             uses[i] = (struct slot_use){.was_active = true};
         } else {
             if (uses[i].idle_since_ns == 0) {

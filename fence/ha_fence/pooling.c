@@ -24,6 +24,12 @@
 #include "fence/pooled_mark.h"
 #include "fence/pooled_state.h"
 
+#if PG_VERSION_NUM >= 190000
+#define JUMBLE_STATE const JumbleState
+#else
+#define JUMBLE_STATE JumbleState
+#endif
+
 #define UNNAMED_CONTEXT "unnamed prepared statement" /* of exec_parse_message() */
 
 enum pooling { POOLING_OFF = 0, POOLING_IS_SESSION, POOLING_IS_TRACKED, POOLING_IS_UNTRACKED };
@@ -125,7 +131,7 @@ static void
 pooling_analyze(ParseState *state,
 #if PG_VERSION_NUM >= 140000
                 Query *query,
-                JumbleState *jumble)
+                JUMBLE_STATE *jumble)
 #else
                 Query *query)
 #endif

@@ -34,6 +34,7 @@
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/obstacles.h"
 #include "fence/ha_fence/settings.h"
+#include "fence/ha_fence/slot_owner.h"
 #include "fence/pulse_layout.h"
 
 #ifndef HAWSER_VERSION /* built by fence/ha_fence/Makefile */
@@ -188,7 +189,7 @@ look_for_monitors(struct pulse_about *about)
 static void
 look_at_sender(struct pulse *p, const ReplicationSlot *slot, uint32_t at)
 {
-    const pid_t pid = slot->active_pid;
+    const pid_t pid = slot_owner_pid(slot);
     const bool has_names = SyncRepStandbyNames != NULL && SyncRepStandbyNames[0] != '\0';
 
     if (at >= PULSE_SENDERS_MAX) {
@@ -240,7 +241,7 @@ look_at_logins(struct pulse *p)
 static uint64_t
 sum_of_slot(const ReplicationSlot *slot)
 {
-    const bool is_active = slot->active_pid != 0;
+    const bool is_active = slot_owner_pid(slot) != 0;
     const struct {
         NameData name;
         uint64 database, is_active, lsn;

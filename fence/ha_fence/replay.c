@@ -25,11 +25,19 @@
 #include "fence/ha_fence/ha_fence.h"
 
 #define WAIT_CLASS_MASK 0xFF000000U
+/* The first event of its class. */
+#if PG_VERSION_NUM >= 190000
+#define WAIT_FOR_PIN WAIT_EVENT_BUFFER_CLEANUP
+#else
 #if PG_VERSION_NUM >= 170000
-#define WAIT_CLASS_PIN PG_WAIT_BUFFERPIN
+#define WAIT_FOR_PIN PG_WAIT_BUFFERPIN
+#else
+#define WAIT_FOR_PIN PG_WAIT_BUFFER_PIN
+#endif
+#endif
+#if PG_VERSION_NUM >= 170000
 #define TRANSACTION_OF(proc) ((proc)->vxid.lxid)
 #else
-#define WAIT_CLASS_PIN PG_WAIT_BUFFER_PIN
 #define TRANSACTION_OF(proc) ((proc)->lxid)
 #endif
 #define PATIENCE_NS 200000000 /* a short query ends by itself */
@@ -55,8 +63,8 @@ replay_of(uint32 wait)
         return PULSE_REPLAY_RESTORING;
 #endif
     default:
-        return kind == PG_WAIT_LOCK || kind == WAIT_CLASS_PIN ? PULSE_REPLAY_BLOCKED
-                                                              : PULSE_REPLAY_BUSY;
+        return kind == PG_WAIT_LOCK || wait == WAIT_FOR_PIN ? PULSE_REPLAY_BLOCKED
+                                                            : PULSE_REPLAY_BUSY;
     }
 }
 

@@ -14,6 +14,8 @@
 #include "replication/walsender_private.h"
 #include "storage/spin.h"
 
+#include "fence/ha_fence/slot_owner.h"
+
 static bool
 is_named(const struct lease_layout *page, const char *slot)
 {
@@ -35,7 +37,7 @@ is_named(const struct lease_layout *page, const char *slot)
 static bool
 has_confirmed(ReplicationSlot *slot, XLogRecPtr end)
 {
-    const pid_t pid = slot->active_pid;
+    const pid_t pid = slot_owner_pid(slot);
     XLogRecPtr flushed = InvalidXLogRecPtr;
     XLogRecPtr replayed = InvalidXLogRecPtr;
     XLogRecPtr kept;

@@ -13,7 +13,7 @@
 
 #define NAME_LEN (PG_SEGMENT_NAME_MAX - 1)
 
-/* XLogLongPageHeaderData, in PostgreSQL 13 to 18. */
+/* XLogLongPageHeaderData, in PostgreSQL 13 to 19. */
 struct first_page {
     uint16_t magic;
     uint16_t info;

@@ -132,7 +132,8 @@ struct head {
     uint64_t checkpoint_lsn;
 };
 
-/* The whole file of PostgreSQL 13 to 18, in this machine's byte order and alignment. */
+/* The whole file, in this machine's byte order and alignment, but for the two fields by which the
+ * checkpoint of PostgreSQL 19 is longer. */
 struct file {
     struct head head;
     uint64_t redo_lsn;
@@ -145,8 +146,15 @@ struct file {
     uint32_t flags[3];
     uint32_t least[PG_LEAST_COUNT];
     uint32_t rest[22];
-    uint32_t crc[2]; /* of all before it; 18 has one more field, and so the second */
+    uint32_t
+        crc[6]; /* of all before it: the first, or a later one where a version has more fields */
 };
+
+static const struct layout {
+    uint32_t version;
+    size_t crc_at;
+    size_t more_in_checkpoint; /* bytes */
+} LAYOUTS[] = {{1300, 0, 0}, {1700, 0, 0}, {1800, 1, 0}, {1905, 5, 8}};
 
 #define STATE_SHUT_DOWN 1
 #define STATE_SHUT_DOWN_IN_RECOVERY 2
@@ -186,18 +194,32 @@ file_read(const char *pgdata, struct file *file, struct err *err)
     return HA_OK;
 }
 
+/* False for an unknown version, or a wrong checksum. */
+static bool
+file_unpack(struct file *f)
+{
+    const size_t at = offsetof(struct file, unlogged_lsn);
+    char *const bytes = (char *)f;
+
+    for (const struct layout *l = LAYOUTS; l < LAYOUTS + HA_COUNT_OF(LAYOUTS); l++) {
+        if (l->version == f->head.version &&
+            f->crc[l->crc_at] ==
+                crc32c(0, f, offsetof(struct file, crc) + l->crc_at * sizeof *f->crc)) {
+            memmove(bytes + at,
+                    bytes + at + l->more_in_checkpoint,
+                    sizeof *f - at - l->more_in_checkpoint);
+            return true;
+        }
+    }
+    return false;
+}
+
 bool
 pg_control_read(const char *pgdata, struct pg_control *out)
 {
     struct file f = {0};
 
-    if (file_read(pgdata, &f, NULL) != HA_OK ||
-        (f.head.version != 1300 && f.head.version != 1700 && f.head.version != 1800)) {
-        return false;
-    }
-    const size_t at = f.head.version == 1800;
-
-    if (f.crc[at] != crc32c(0, &f, offsetof(struct file, crc) + at * sizeof *f.crc) ||
+    if (file_read(pgdata, &f, NULL) != HA_OK || !file_unpack(&f) ||
         f.head.state > STATE_IN_PRODUCTION) {
         return false;
     }

@@ -1,7 +1,7 @@
 /*
  * pg_control.h - what the control file of a stopped server says.
  *
- * The file's layout differs between majors. Those of 13 to 18 are read directly; for any other,
+ * The file's layout differs between majors. Those of 13 to 19 are read directly; for any other,
  * pg_controldata of the data directory's own major version is run with LC_ALL=C. The first 40 bytes
  * (system identifier, versions, state, time, last checkpoint) are the same in all.
  *

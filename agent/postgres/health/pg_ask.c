@@ -116,6 +116,7 @@ replay_of(const char *wait)
         {"RecoveryConflictSnapshot", PULSE_REPLAY_BLOCKED},
         {"RecoveryConflictTablespace", PULSE_REPLAY_BLOCKED},
         {"BufferPin", PULSE_REPLAY_BLOCKED},
+        {"BufferCleanup", PULSE_REPLAY_BLOCKED}, /* its name from 19 on */
         {"relation", PULSE_REPLAY_BLOCKED},
     };
 

@@ -1,7 +1,7 @@
 /*
  * pg_page.h - would PostgreSQL accept this page of a table or an index?
  *
- * The checks are those of the server's own read, and the same in PostgreSQL 13 to 18. Pure.
+ * The checks are those of the server's own read, and the same in PostgreSQL 13 to 19. Pure.
  */
 #ifndef HA_POSTGRES_PG_PAGE_H
 #define HA_POSTGRES_PG_PAGE_H

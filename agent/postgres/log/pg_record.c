@@ -7,7 +7,7 @@
 #include "base/require.h"
 
 #define MARK ":  "
-#define CSV_SEVERITY 11 /* fields, from 0; the same in PostgreSQL 13 to 18 */
+#define CSV_SEVERITY 11 /* fields, from 0; the same in PostgreSQL 13 to 19 */
 #define CSV_MESSAGE 13
 
 /* ---- the plain form ---- */

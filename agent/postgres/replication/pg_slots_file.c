@@ -8,7 +8,7 @@
 #include "agent/postgres/common/pg_slot_name.h"
 #include "base/system/small_file.h"
 
-/* Of ReplicationSlotOnDisk in PostgreSQL 13 to 18. */
+/* Of ReplicationSlotOnDisk in PostgreSQL 13 to 19. */
 #define MAGIC 0x1051CA1U
 #define PERSISTENCY_AT 84 /* 0 = RS_PERSISTENT */
 #define RESTART_AT 96

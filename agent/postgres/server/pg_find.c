@@ -21,7 +21,7 @@
 #include "agent/postgres/settings/pg_judge.h"
 
 #define MAJOR_MIN 13
-#define MAJOR_MAX 18
+#define MAJOR_MAX 19
 #define LIB_DIR "/usr/lib/postgresql"
 #define PLAIN_BIN_DIRS                                                                             \
     {                                                                                              \
@@ -302,7 +302,7 @@ check_version(struct postgres *pg, struct err *err)
     if (major != 0 && (major < MAJOR_MIN || major > MAJOR_MAX)) {
         return err_set(err,
                        HA_EVERSION,
-                       "%s was made by PostgreSQL %u; 13 to 18 are supported",
+                       "%s was made by PostgreSQL %u; 13 to 19 are supported",
                        pg->config.pgdata,
                        major);
     }
@@ -318,7 +318,7 @@ check_version(struct postgres *pg, struct err *err)
     if (pg->facts.version < MAJOR_MIN || pg->facts.version > MAJOR_MAX) {
         return err_set(err,
                        HA_EVERSION,
-                       "%s/postgres is of version %u; 13 to 18 are supported",
+                       "%s/postgres is of version %u; 13 to 19 are supported",
                        pg->paths.bin_dir,
                        pg->facts.version);
     }

@@ -1,7 +1,7 @@
 /*
  * pg_wal_end.h - where the last whole record of a timeline ends, found from its pages.
  *
- * The layout of pages and record headers is that of PostgreSQL 13 to 18, with pages of 8 kB.
+ * The layout of pages and record headers is that of PostgreSQL 13 to 19, with pages of 8 kB.
  * Pure: no clock, no files, no allocation. Fit for hostile input.
  */
 #ifndef HA_POSTGRES_PG_WAL_END_H

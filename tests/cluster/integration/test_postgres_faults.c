@@ -322,7 +322,7 @@ what_cannot_work_is_said_at_once_with_what_to_do(void **state)
     node_close(&b);
     b.pg = NULL;
     shell_run("echo 12 >%s/PG_VERSION", b.pgdata);
-    expect_open_error(HA_EVERSION, "13 to 18");
+    expect_open_error(HA_EVERSION, "13 to 19");
     shell_run("echo %u >%s/PG_VERSION", other, b.pgdata);
     b.config.bin_dir = "/nowhere";
     expect_open_error(HA_ENOTFOUND, text);

@@ -8,7 +8,7 @@ import lab as labs
 import majors
 import programs
 
-SUPPORTED = range(13, 19)
+SUPPORTED = range(13, 19)  # conda-forge has no 19 yet
 # One for each thing that the module reads or hooks, and that differs between the versions.
 FIELD = ("no_session_at_rest", "postmaster_killed", "replay_paused", "query_in_the_way",
          "restore_command_hangs", "restore_command_hangs_at_a_start", "standby_names_emptied",

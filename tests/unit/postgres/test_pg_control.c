@@ -212,6 +212,7 @@ the_file_says_what_pg_controldata_prints_or_nothing(void **state)
     check_file("15-restored"); /* its checkpoint names two timelines */
     check_file("17");
     check_file("18");
+    check_file("19");
 }
 
 int

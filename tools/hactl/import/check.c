@@ -14,7 +14,7 @@
 #include "tools/hactl/import/check_sql.h"
 
 #define MAJOR_MIN 13
-#define MAJOR_MAX 18
+#define MAJOR_MAX 19
 #define PATH_BYTES 1024
 
 struct checker {
