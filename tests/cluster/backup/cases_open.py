@@ -70,8 +70,8 @@ def a_dropped_table_comes_back_as_the_manual_says(run):
     n1.sql("DROP TABLE orders", database="shop")
     before = glob.glob(f"{run.repository}/**", recursive=True)
 
-    page = read(f"{ROOT}/docs/guide/backup-and-recovery.md").split("## Get a dropped table back")[1]
-    opening, dump, load, close = re.search(r"```\n(.*?)```", page, re.S)[1].splitlines()
+    page = read(f"{ROOT}/docs/guide/get-data-back.md").split("## A dropped table")[1]
+    opening, dump, close = re.search(r"```\n(.*?)```", page, re.S)[1].splitlines()
     says(n2, f"psql -h {SOCKET}", re.sub(r"2027\S+", moment, opening))
     run.wait_status("backups are open on n2")
     says(n2, "read-only", f"psql -h {SOCKET} -U postgres -c 'SET default_transaction_read_only"
@@ -80,7 +80,7 @@ def a_dropped_table_comes_back_as_the_manual_says(run):
     says(n2, "denied", f"/usr/sbin/runuser -u nobody -- psql -h {SOCKET} -U postgres -l", status=2)
     typed(n2, dump)
     check(glob.glob(f"{run.repository}/**", recursive=True) == before, "the repository has changed")
-    typed(n2, load, SHOP_URI=f"postgresql://postgres@{n1.ip}/shop",
+    typed(n2, f"psql -h {n1.ip} -U postgres -d shop -1 -v ON_ERROR_STOP=1 -f orders.sql",
           PGPASSFILE=f"{lab.dir}/secrets/pgpass")
     check(n1.sql(SUM, database="shop") == wanted, "the table has other rows")
     check(n1.sql("INSERT INTO orders DEFAULT VALUES RETURNING id > 5001", database="shop") == "t",
