@@ -84,8 +84,8 @@ def prepare(lab, reader, nas):
     check(written.items() >= shipped.starting(3, where="swarm").items(), f"{written}")
     check(read(f"{reader.dir}/deploy/hawser.env.example") == example, "the example is lost")
     check(not os.path.exists(f"{reader.dir}/deploy/backup-key"), "the private key is left")
-    check(written["NOTIFY_SECRET"] in read(f"{lab.nodes[1].dir}/home/hawser-deploy/hawser.env"),
-          "another manager lacks the file")
+    copy = os.path.join(lab.nodes[1].dir, "home", "hawser-deploy", "hawser.env")
+    check(written["NOTIFY_SECRET"] in read(copy), "another manager lacks the file")
     secrets = lab.nodes[0].docker("secret", "ls", "-q").stdout
     reader.shell(f"{init} --backup {nas.repository} --notify {nas.topic}")
     refused(reader, f"{init} --backup none", "has another HA_BACKUP")

@@ -19,7 +19,7 @@ DOCKERFILE = """FROM debian:trixie-slim
 RUN apt-get update && apt-get install -y --no-install-recommends ntfy openssh-server \\
     && apt-get download miniflux && dpkg-deb -x miniflux_*.deb /tmp/m \\
     && cp /tmp/m/usr/bin/miniflux /usr/bin \\
-    && useradd --create-home --password '*' keeper && mkdir -p /run/sshd /home/keeper/.ssh
+    && useradd -md /srv/keeper --password '*' keeper && mkdir -p /run/sshd /srv/keeper/.ssh
 """
 TOPIC = "hUsH-topic"
 ADMIN = "admin:only-for-tests"
@@ -87,7 +87,7 @@ class Nas:
         self.node = lab.add_node()
         lab.nodes.remove(self.node)
         lab.load_saved(self.node, name="neighbours")
-        self.repository = f"sftp://keeper@{self.node.ip}:2222/home/keeper/hawser"
+        self.repository = f"sftp://keeper@{self.node.ip}:2222/srv/keeper/hawser"
         self.topic = f"ntfy+http://{self.node.ip}:8098/{TOPIC}"
         run = ("run", "-d", "--network", "host", "--name")
         self.node.docker(*run, "sftp", IMAGE, "/usr/sbin/sshd", "-De", "-p", "2222", "-o",
@@ -96,7 +96,7 @@ class Nas:
         labs.wait_for("ntfy", lambda: self.messages() is not None)
 
     def admit(self, key_path):
-        self.node.docker("exec", "-i", "sftp", "tee", "/home/keeper/.ssh/authorized_keys",
+        self.node.docker("exec", "-i", "sftp", "tee", "/srv/keeper/.ssh/authorized_keys",
                          input=read(key_path))
 
     def messages(self):
