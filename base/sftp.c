@@ -1,10 +1,9 @@
 #include "base/sftp.h"
 
-#include <ctype.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
+#include "base/number.h"
 #include "base/text.h"
 
 #define DIGITS "0123456789"
@@ -38,12 +37,16 @@ sftp_parse(const char *address, struct sftp_place *out)
     out->port = 22;
     if (at != NULL && *at == ':') {
         const size_t len = strspn(at + 1, DIGITS);
+        char digits[8];
+        uint64_t port = 0;
 
-        out->port = len == 0 || len > 5 ? 0 : (unsigned)strtoul(at + 1, NULL, 10);
+        (void)snprintf(digits, sizeof digits, "%.*s", (int)len, at + 1);
+        out->port =
+            len < sizeof digits && number_parse(digits, UINT16_MAX, &port) ? (unsigned)port : 0;
         at += 1 + len;
     }
     out->path = at;
-    return at != NULL && *at == '/' && out->port >= 1 && out->port <= 65535;
+    return at != NULL && *at == '/' && out->port != 0;
 }
 
 static bool
@@ -55,7 +58,7 @@ read_pin(const char *text, size_t len, char out[SFTP_PIN_MAX])
     out[N_HEX] = '\0';
     if (len == N_HEX && strspn(text, DIGITS "abcdefABCDEF") == len) {
         for (size_t i = 0; i < len; i++) {
-            out[i] = (char)tolower((unsigned char)text[i]);
+            out[i] = (char)(text[i] >= 'A' && text[i] <= 'F' ? text[i] - 'A' + 'a' : text[i]);
         }
         return true;
     }

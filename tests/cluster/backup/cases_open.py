@@ -8,6 +8,7 @@ import signal
 import time
 
 import clusters
+from advice import follow
 from backuplab import archive, directory
 from harness import ROOT, check, only_full, read, scenario, wait_for
 from lab import BIN
@@ -113,6 +114,9 @@ def a_time_without_a_later_commit_opens_where_all_wal_is(run):
     check(not left_over(n1), f"left: {left_over(n1)}")
     run.says("On n2", "backups", "open", "--node", "n2", "--time", "latest")
     check(ask(n2, MARKS) == "1 2 3", "the latest data lack a commit")
+    n2.exec("nft", "delete table inet lag")
+    follow(lab, "backups_open")
+    check(not left_over(n2), f"left: {left_over(n2)}")
 
 
 @only_full

@@ -78,7 +78,7 @@ POSTGRES_LAYERS = ["sql", "log", "common", "process", "wal", "datadir", "access"
 OWNERS = {
     r"raft(\.h|/)": ["raft/", "tests/"],
     r"libpq-fe\.h": ["agent/postgres/sql/pg_query.c", "tools/hapool/pgbouncer/",
-                     "tools/hapool/probe.h",
+                     "tools/hapool/probe.h", "tools/hactl/backup/dump.c",
                      "tools/hactl/gateway/query.c", "fence/ha_fence/asker.c", "tests/"],
     r"uv\.h": ["raft/", "agent/net/", "agent/postgres/", "agent/pcp/", "agent/shell/",
               "agent/events/", "base/system/offload.h", "tests/"],
@@ -102,6 +102,7 @@ SLEEPS = ["sleep", "usleep", "nanosleep", "clock_nanosleep"]
 EXCEPTIONS = {
     ("sleep", "store/disk/lock.c"): "waits for a lock before there is a loop",
     ("sleep", "fence/ha_fence/gate.c"): "a signal handler has nothing else to wait with",
+    ("sleep", "tools/habackup/reading.c"): "a server does not tell when it has become idle",
     ("sleep", "tools/habackup/recovery.c"): "PostgreSQL says only in a file that it is ready",
     ("sleep", "tools/hapool/pgpool/client_preload.c"): "lets another process win the race",
     ("parameters", "fence/ha_fence/commit.c"): "PostgreSQL's hook has eight",

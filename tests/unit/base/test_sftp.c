@@ -36,11 +36,11 @@ an_address_has_user_host_port_and_path(void **state)
     struct sftp_place place;
 
     (void)state;
-    assert_true(sftp_parse("sftp://u1-sub1@nas.example.com:23/home/a", &place));
+    assert_true(sftp_parse("sftp://u1-sub1@nas.example.com:23/files/a", &place));
     assert_string_equal(place.user, "u1-sub1");
     assert_string_equal(place.host, "nas.example.com");
     assert_int_equal(place.port, 23);
-    assert_string_equal(place.path, "/home/a");
+    assert_string_equal(place.path, "/files/a");
     assert_true(sftp_parse("sftp://u@192.0.2.1/a", &place));
     assert_int_equal(place.port, 22);
     for (size_t i = 0; i < HA_COUNT_OF(WRONG); i++) {
@@ -75,6 +75,8 @@ a_host_has_exactly_one_pin(void **state)
     for (size_t i = 0; i < HA_COUNT_OF(WRONG); i++) {
         assert_int_equal(sftp_find_pin(WRONG[i], "nas", pin, NULL), HA_EINVAL);
     }
+    assert_int_equal(sftp_find_pin(OTHER, "nas", pin, NULL), HA_OK);
+    assert_string_equal(pin + 60, "00ab");
     assert_true(sftp_show_pin(HEX "] and", pin));
     assert_string_equal(pin, SHOWN);
     assert_false(sftp_show_pin("e3b0]", pin));

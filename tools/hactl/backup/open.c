@@ -39,8 +39,8 @@ is_in(const json_t *page, const char *state)
     return strcmp(picture_text(page, "state"), state) == 0;
 }
 
-/* Waits while the copy is being closed, and if `awaits_open` while it is being opened. That may take
- * hours, so the only limits are --timeout and a silent agent. `page` is to be released. */
+/* Waits while the copy is being closed, and if `awaits_open` while it is being opened. That may
+ * take hours, so the only limits are --timeout and a silent agent. `page` is to be released. */
 static enum exit_status
 wait_for_rest(struct change *ch, bool awaits_open, json_t **page)
 {
