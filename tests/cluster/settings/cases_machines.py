@@ -70,7 +70,8 @@ def sizes_fit_a_limit_above_the_container(run):
     for own, above, wanted in (2 ** 63 - 4096, 1 << 30, "256MB"), (768 << 20, 1 << 30, "192MB"):
         got = buffers_with(
             f"mkdir memory; echo {own} >memory/memory.limit_in_bytes; printf 'cache 0\\n"
-            f"hierarchical_memory_limit {above}\\nhierarchical_memsw_limit 1\\n' >memory/memory.stat")
+            f"hierarchical_memory_limit {above}\\nhierarchical_memsw_limit 1\\n' "
+            ">memory/memory.stat")
         check(got == wanted, f"{got} under {own} and {above}")
     got = buffers_with(f"echo max >memory.max; echo {640 << 20} >memory.high")
     check(got == "160MB", f"{got} under memory.high")

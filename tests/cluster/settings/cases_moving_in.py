@@ -19,7 +19,7 @@ LOGINS = """for user in app kim; do for db in app postgres; do for way in "$@"; 
 done; done; done; true"""
 # The places where Patroni reads rules. Those in a second place are not in force.
 OPEN = ["host all all all md5"]
-SHAPES = (lambda rules: {"scope": "s", "bootstrap": {"pg_hba": rules}, "postgresql": {"pg_hba": []}},
+SHAPES = (lambda rules: {"name": "s", "bootstrap": {"pg_hba": rules}, "postgresql": {"pg_hba": []}},
           lambda rules: {"postgresql": {"pg_hba": rules}},
           lambda rules: {"bootstrap": {"pg_hba": OPEN, "dcs": {"postgresql": {"pg_hba": rules}}}},
           lambda rules: {"scope": "s", "postgresql": {"pg_hba": rules},
@@ -106,7 +106,8 @@ def an_import_says_where_logins_can_differ(run):
     for config, wanted, unwanted in (
             ({"ttl": 9}, "has no access rules", "gateway"),
             ("work_mem = 9MB\n", "has no access rules", "gateway"),
-            ({"postgresql": {"pg_hba": OPEN, "parameters": {"hba_file": "/x"}}}, "no access", "md5"),
+            ({"postgresql": {"pg_hba": OPEN, "parameters": {"hba_file": "/x"}}},
+             "has no access rules", "md5"),
             (SHAPES[1](["host all all 192.0.2.0/24 reject", *OPEN]), "gateway's address", "TLS"),
             (SHAPES[1](["hostssl all all ::/0 md5"]), "HA_GATEWAY_LOGINS", "gateway's address"),
             (SHAPES[1](["host all all all trust"]), "+ host all all all scram-sha-256", "gateway"),
@@ -129,14 +130,16 @@ def an_import_keeps_the_guarantee_however_it_is_spelled(run):
             (strict, "HA_SYNC = strict"),
             ({"synchronous_mode": "1", "synchronous_mode_strict": "TRUE"}, "HA_SYNC = strict"),
             ({"synchronous_mode": "Quorum"}, "HA_SYNC = quorum"),
-            ({"synchronous_mode": True, "synchronous_mode_strict": "?", "ttl": 9}, "strict: allow"),
+            ({"synchronous_mode": True, "synchronous_mode_strict": "?", "ttl": 9},
+             "_strict: allowed"),
             ({"postgresql": {"use_pg_rewind": "OFF"}}, "HA_REWIND = off"),
             ({"bootstrap": {"dcs": {"synchronous_mode": "quorum"}}, **strict}, "HA_SYNC = quorum"),
             ({**strict, "synchronous_node_count": 7}, "less safe than at the source"),
             ({"postgresql": {"parameters": {"synchronous_standby_names": "*"}}}, "SYNC = strict"),
             ("synchronous_standby_names = 'any 2 (a, b)'", "SYNC = strict", "SYNC_COUNT = 2")):
         has_all(imported(run, config, "--dry-run"), *wanted)
-    check("HA_SYNC" not in imported(run, "synchronous_standby_names ''\njit off", "--dry-run"), "''")
+    said = imported(run, "synchronous_standby_names ''\njit off", "--dry-run")
+    check("HA_SYNC" not in said, said)
 
 
 def real_files(run):
@@ -164,7 +167,7 @@ def real_files(run):
 
 @scenario
 def a_real_postgresql_conf_is_taken_without_the_lines_of_the_agent(run):
-    """By POSTGRESQL_CONF_FILE and by the import. Each has fsync=off in the file that is read last."""
+    """By POSTGRESQL_CONF_FILE and by the import. Each has fsync=off where that line counts."""
     run.shared()
 
     def both(path, status=0):
