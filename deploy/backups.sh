@@ -86,7 +86,7 @@ restore() {
     local is_from_file=''
     [[ -n $from && -n $restore_to ]] ||
         die "restore --from REPOSITORY, with --time TIME, --lsn LSN or --latest"
-    if [ -f "$from" ]; then
+    if [[ -f $from || -p $from ]]; then
         is_from_file=1
         prepare_restore_from_file
         [ -z "$(peek WITNESS_IPS)" ] || witness=1

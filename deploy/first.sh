@@ -46,7 +46,8 @@ prove_notifications() {
 
 prove_first_deployment() {
     local until=$((SECONDS + READY_SECONDS))
-    is_unproven || return 0
+    # A standby cluster makes no backups, so its proofs wait for the first deployment after its promotion.
+    [ "${seen[site.role]:-}" != standby ] && is_unproven || return 0
     doing "waiting for the standbys' copies"
     until see_status || [[ $SECONDS -ge $until || $(count "$PRIMARY_IP" "$REPLICAS_IP" "${WITNESS_IPS:-}") -lt 3 ]]; do
         meanwhile 1

@@ -231,6 +231,7 @@ keep_first_file() {
 init() {
     local stack host_keys=accept-new
     [[ $failover = @(|auto|declared) ]] || die "--failover $failover: allowed: auto, declared"
+    [ -z "$env_py" ] || die "--env-py: not for init; docs/install/migasfree.md has the steps"
     ask_swarm || die "$lost. docs/install/swarm.md, step 1, makes one"
     if has_own_file; then keep_first_file; else write_first_file; fi
     look_at_managers
