@@ -86,6 +86,8 @@ def a_check_says_all_that_a_server_like_debians_must_change(run):
     i.start_source("wal_level = minimal\nmax_wal_senders = 0\nwork_mem = 12MB", AS_DEBIAN)
     i.source.sql("CREATE DATABASE shop", "ALTER SYSTEM SET primary_conninfo = 'port=1'",
                  "SELECT pg_reload_conf()")
+    i.source.sql("ALTER SYSTEM SET synchronous_commit = local",
+                 "ALTER SYSTEM SET synchronous_standby_names = 'a'", "SELECT pg_reload_conf()")
     i.source.sql("CREATE UNLOGGED TABLE cache AS SELECT 1", database="shop")
     mark(i.source, "first")
     i.deploy()
@@ -94,7 +96,8 @@ def a_check_says_all_that_a_server_like_debians_must_change(run):
     said = i.at_member(
         f"{CHECK} --user admin", "set wal_level = replica",
         "raise max_wal_senders", "POSTGRES_USER=admin", "/own on every member", "work_mem='12MB'",
-        "refuses the login", "table public.cache in shop", "SET primary_conninfo = ''", status=1,
+        "refuses the login", "table public.cache in shop", "SET primary_conninfo = ''",
+        "access rules are not copied", "only HA_SYNC", status=1,
         PGPASSWORD=i.lab.secret("superuser"), HA_SOURCE_SSLMODE="require")
     check("library pg_stat_statements" not in said, said)
     i.at_member(CHECK, "cannot be reached: start it", status=1, HA_SOURCE_PORT="5499")

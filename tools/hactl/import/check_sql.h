@@ -53,6 +53,10 @@
     "|listen_addresses|(config|hba|ident|external_pid)_file|ssl(|_cert_file|_key_file)|hot_standby"\
     "|unix_socket_.*|wal_log_hints|primary_.*|synchronous_standby_names|password_encryption"       \
     "|stats_temp_directory|log_line_prefix)$' HAVING count(*) > 0"                                 \
+    " UNION ALL SELECT 'note', 'the access rules are not copied, and by default every role logs"   \
+    " in here from everywhere: see hactl hba load, and end with a rule that rejects all others'"   \
+    " UNION ALL SELECT 'note', 'commits at the source wait for standbys, and here only HA_SYNC"    \
+    " decides that' FROM s WHERE name = 'synchronous_standby_names' AND setting <> ''"             \
     " UNION ALL SELECT 'note', 'archive_command is copied, and runs here after the cut-over'"      \
     "  FROM s WHERE name = 'archive_command' AND is_copied AND setting !~ '^([(]disabled[)])?$'"   \
     " UNION ALL SELECT 'note', 'passwords are stored as md5, and Hawser asks for SCRAM: set those" \
