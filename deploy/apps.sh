@@ -151,6 +151,9 @@ add_app() {
         doing "making the role and the database"
         grep -qxF "${STACK}_password_$1 $1" <<<"$apps" || create_app_secrets "$1"
         create_role_and_database "$1"
+        ! hactl_in_session hba </dev/null 2>/dev/null | grep -w reject >/dev/null ||
+            warn "the declared access rules reject some clients. If they refuse this role, type:" \
+                "hactl hba insert 1 'host \"$1\" \"$1\" all scram-sha-256'"
         end_trials
         if has_gateway pgpool; then
             ask_plan ''
