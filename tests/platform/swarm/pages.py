@@ -20,9 +20,10 @@ RECOVERY = "docs/guide/get-data-back.md"
 UPGRADES = "docs/guide/upgrades.md"
 MEMBERS = "docs/guide/members.md"
 SITES = "docs/guide/disaster-recovery.md"
-# A status may say "no primary" (1) or "not ready" (5); the scenarios look at its text.
+# A status may say "no primary" (1) or "not ready" (5), and a member may be missing from a log (1).
+# The scenarios look at the text.
 MAY_FAIL = {"deploy/hawser status": (1, 5), "hactl promote-cluster": (4,),
-            "hactl doctor": (1,)}
+            "hactl doctor": (1,), "hactl explain": (1,), "hactl log": (1,)}
 
 
 def blocks(heading, document=DEPLOYING):
