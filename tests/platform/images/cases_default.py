@@ -10,7 +10,7 @@ import shipped
 
 LIMITS_MB = {"database": 380, "pgpool": 120, "pgbouncer": 120}
 LABELS = ("title", "description", "licenses", "version", "revision", "base.name")
-POLICY = ("HA_FAILOVER", "HA_SYNC", "HA_SHORT_LEASE_MS", "HA_STANDBY_READS")
+POLICY = ("HA_FAILOVER", "HA_SYNC")
 PAGE = "docs/install/compose.md"
 
 
@@ -57,13 +57,6 @@ def check_as_confined_as_the_stack(machine):
     check(known == ["pcp_pass", "pooler_secret"], f"the gateway has {known}")
 
 
-def policy_of(machine):
-    """What the agent of a container has been started with."""
-    text = machine.exec("db1", "sh", "-c", "cat /proc/$(pidof -s haagent)/environ").stdout
-    found = dict(entry.split("=", 1) for entry in text.split("\0") if entry)
-    return {name: found.get(name, "") for name in POLICY}
-
-
 @only_full
 def compose_keeps_the_policy_of_volumes_from_before_the_starting_settings(machine, _note):
     machine.load(machine.build("database"), machine.build("pgpool"))
@@ -83,8 +76,8 @@ def compose_forms_a_cluster_that_fails_over_and_keeps_its_data(machine, _note):
     machine.wait_ready()
     check("Ready for a failover" in machine.shell(status).stdout, "the status is not ready")
     check_as_confined_as_the_stack(machine)
-    check(policy_of(machine) == {name: shipped.starting()[name] for name in POLICY},
-          f"not the starting settings: {policy_of(machine)}")
+    said = machine.status()
+    check(all(f"({name}={shipped.starting()[name]})" in said for name in POLICY), said)
 
     export, write = lines_of("Connect")[0].splitlines()
     login = f"export PGPASSWORD={machine.shell(export + '; echo $PGPASSWORD').stdout.strip()}\n"

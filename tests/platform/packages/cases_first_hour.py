@@ -170,14 +170,14 @@ def do_routine_work(lab, reader):
 
 def get_a_table_back(reader, app):
     """It is one of Miniflux's own, and the last row is a moment old."""
-    keys = app.titles("/v1/api-keys", "description") | {app.add_key()}
+    titles = app.titles() | {app.write()}
     reader.names |= {"2027-01-31T14:29:59+01:00": datetime.now(timezone.utc).isoformat(),
-                     "--table orders": "--table api_keys"}
-    reader.shell("hactl query -d shop -c 'DROP TABLE api_keys'")
+                     "--table orders": "--table categories"}
+    reader.shell("hactl query -d shop -c 'DROP TABLE categories CASCADE'")
     reader.open("A dropped table", pages.RECOVERY, reader.machines)
     reader.type()
     reader.type()
-    check(app.titles("/v1/api-keys", "description") == keys, "rows are missing")
+    check(app.titles() == titles, "rows are missing")
 
 
 def look_at_the_problem(reader):

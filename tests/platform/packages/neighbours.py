@@ -138,8 +138,5 @@ class Miniflux:
         made = self.ask("/v1/categories", "-d", json.dumps({"title": os.urandom(6).hex()}))
         return made and made["title"]
 
-    def add_key(self):
-        return self.ask("/v1/api-keys", "-d", '{"description": "the newest"}')["description"]
-
-    def titles(self, path="/v1/categories", field="title"):
-        return {row[field] for row in self.ask(path) or ()}
+    def titles(self):
+        return {category["title"] for category in self.ask("/v1/categories") or ()}
