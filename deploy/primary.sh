@@ -68,8 +68,7 @@ edit_to_keep() {
 # needed too: under HA_FAILOVER=declared the primary returns by itself to the member that was deployed last.
 tell_drift_of_file() {
     local wanted=${POSTGRES_PRIMARY_NODE:-$PRIMARY_IP}
-    # Under `auto` each failover would give this warning, and an unchanged file moves nothing.
-    [[ -n ${seen[head]:-} && -n $wanted && ${seen[declaration.failover]:-} != auto ]] || return 0
+    [[ -n ${seen[head]:-} && -n $wanted ]] || return 0
     ! contains "$wanted" "${seen[head]}" "${seen[head_name]-${POSTGRES_PRIMARY_NODE:-}}" || return 0
     echo "Warning: ${set_in[POSTGRES_PRIMARY_NODE]:-${set_in[PRIMARY_IP]:-the environment}}: the primary is" \
         "$wanted there, but ${seen[head]} in the cluster; the next deployment can move the primary"

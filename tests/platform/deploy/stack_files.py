@@ -397,13 +397,11 @@ def the_state_is_told_whoever_is_lost():
 def a_file_that_would_move_the_primary_is_drift():
     text = RIGHT + "REPLICAS_IP=192.0.2.12,192.0.2.13\n"
     advice = "set PRIMARY_IP=192.0.2.12 and REPLICAS_IP=192.0.2.11,192.0.2.13 there, and deploy."
-    for leader, failover, wanted, unwanted in (("11", "declared", "Ready", "Warning"),
-                                               ("12", "declared", advice, "PRIMARY_IP=192.0.2.11"),
-                                               ("12", "auto", "Ready", "Warning")):
+    for leader, wanted, unwanted in (("11", "Ready", "Warning"),
+                                     ("12", advice, "PRIMARY_IP=192.0.2.11")):
         status = "Ready\n"
         got, said = hawser_on_a_swarm(text, "status", STATUS=status, JSON=json.dumps(
-            {"leader": f"192.0.2.{leader}",
-             "declaration": {"primary": "192.0.2.13", "failover": failover}}))
+            {"leader": f"192.0.2.{leader}", "declaration": {"primary": "192.0.2.13"}}))
         if got != 0 or wanted not in said or unwanted in said:
             yield f"{leader} serves: {got}: {said}"
 
