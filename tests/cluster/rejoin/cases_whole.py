@@ -212,6 +212,8 @@ def of_two_members_the_absent_one_keeps_what_the_primary_has_lost(run):
     n1.power_off()
     n1.start()
     lab.wait_primary(n1)
+    # Otherwise the checkpoint after each new segment takes the WAL from the copy that follows.
+    n1.sql("ALTER SYSTEM SET max_slot_wal_keep_size = -1", "SELECT pg_reload_conf()")
     lab.nodes[1].start()
     check_kept(lab, lab.nodes[1], 5)
     wait_all_have(lab, 1000, n1)
