@@ -62,6 +62,9 @@ struct hapool_driver {
     /* Optional: how many more sessions the usual port has room for. */
     unsigned (*count_free)(const struct hapool_config *config);
 
+    /* Optional: the usual port lets clients wait, because the pooler has no primary. */
+    bool (*is_closed)(void);
+
     /* Begins to end the pooler; follow is called until it has ended. */
     void (*stop)(const struct hapool_config *config, pid_t pooler);
 

@@ -106,7 +106,6 @@ log_in(struct probe *p, const struct probe_place *place)
     (void)snprintf(port, sizeof port, "%u", c->port);
     p->conn = PQconnectStartParams(KEYS, values, 0);
     p->phase = PROBE_LOGS_IN;
-    p->reign = place->fact->reign;
     p->login_at = clock_ms() + LOGIN_EVERY_MS;
     p->wait = (struct pollfd){.fd = PQsocket(p->conn), .events = POLLOUT};
     if (PQstatus(p->conn) == CONNECTION_BAD) {
@@ -157,28 +156,56 @@ read_answer(struct probe *p, const struct probe_place *place)
     }
 }
 
+/* Clients are held on purpose. That cures no failure, and says nothing about a new primary. */
+static void
+repeat_verdict(struct probe *p, const struct probe_place *place)
+{
+    p->next_at = clock_ms() + EVERY_MS;
+    if (place->fact->reign == p->reign || p->why[0] != 0) {
+        tell(p, place, 0, false);
+    }
+}
+
 static void
 begin(struct probe *p, const struct probe_place *place)
 {
     const struct hapool_fact *fact = place->fact;
     const struct hapool_driver *driver = place->driver;
     const bool is_serving = place->is_running && fact->is_opened;
+    const bool is_closed = is_serving && driver->is_closed != NULL && driver->is_closed();
     const unsigned n_free =
         is_serving && driver->count_free != NULL ? driver->count_free(place->config) : 2;
 
     p->deadline = clock_ms() + TIMEOUT_MS;
-    if (fact->hold_id != 0 || fact->notice_id != 0 || n_free < 2) {
-        /* Clients are held on purpose, or the probe would take the last session from one. */
+    if (fact->hold_id != 0 || fact->notice_id != 0) {
+        repeat_verdict(p, place);
+        return;
+    }
+    if (!is_serving) {
+        finish(p, place, fact->is_opened ? "it has not started yet" : "it knows no primary");
+        return;
+    }
+    p->login_at = fact->reign != p->reign ? 0 : p->login_at;
+    p->reign = fact->reign;
+    p->was_held = false;
+    if (n_free < 2 && !is_closed) { /* the probe would take the last session from a client */
         p->why[0] = 0;
         p->next_at = clock_ms() + EVERY_MS;
         tell(p, place, n_free == 0 ? place->config->n_children : 0, false);
-    } else if (!is_serving) {
-        finish(p, place, fact->is_opened ? "it has not started yet" : "it knows no primary");
-    } else if (fact->reign != p->reign || clock_ms() >= p->login_at) {
+    } else if (is_closed || clock_ms() >= p->login_at) {
         log_in(p, place);
     } else {
         knock(p, place);
     }
+}
+
+/* The pooler has answered knocks while the primary was lost, and may take long to follow. */
+static void
+withdraw_verdict(struct probe *p, const struct probe_place *place)
+{
+    hang_up(p);
+    (void)text_copy(p->why, sizeof p->why, "it has not reached the new primary yet");
+    tell(p, place, 0, false);
 }
 
 void
@@ -186,17 +213,20 @@ probe_follow(struct probe *p, const struct probe_place *place)
 {
     const struct hapool_fact *fact = place->fact;
     const bool is_ready = p->wait.revents != 0;
-    const bool is_back = place->is_running && fact->is_opened && fact->hold_id == 0 &&
-                         p->why[0] != 0 && fact->reign != p->reign;
+    const bool has_moved = fact->reign != p->reign && fact->hold_id == 0;
+    const bool is_back = has_moved && place->is_running && fact->is_opened && fact->notice_id == 0;
     char byte;
 
     p->wait.revents = 0;
-    if (p->phase != PROBE_IDLE && fact->hold_id != 0) {
+    p->was_held |= fact->hold_id != 0;
+    if (has_moved && !p->was_held && p->why[0] == 0 && p->reign != 0) {
+        withdraw_verdict(p, place);
+    }
+    if (p->phase != PROBE_IDLE && (fact->hold_id != 0 || is_back)) {
         hang_up(p);
     }
     if (p->phase == PROBE_IDLE) {
         if (clock_ms() >= p->next_at || is_back) {
-            p->reign = is_back ? fact->reign : p->reign;
             begin(p, place);
         }
     } else if (!is_ready) {

@@ -186,7 +186,11 @@ gateway_roll_way(const struct gateway_entry *g, struct mono serving_since, struc
     if (silence_ms >= GATEWAY_FAILS_MS && mono_sub(now, serving_since) >= GATEWAY_FAILS_MS) {
         return GATEWAY_WAY_FAILS;
     }
-    return g->has_left || silence_ms >= GATEWAY_DOUBT_MS ? GATEWAY_WAY_UNKNOWN : GATEWAY_WAY_WORKS;
+    /* Applications have waited through the time without a primary already. */
+    const bool has_not_followed = g->why[0] != 0 && mono_before(g->good_at, serving_since);
+
+    return g->has_left || has_not_followed || silence_ms >= GATEWAY_DOUBT_MS ? GATEWAY_WAY_UNKNOWN
+                                                                             : GATEWAY_WAY_WORKS;
 }
 
 const char *
@@ -253,12 +257,14 @@ gateway_roll_take(struct gateway_roll *roll, const json_t *said, struct mono now
 }
 
 json_t *
-gateway_roll_status_json(const struct gateway_roll *roll, struct mono now)
+gateway_roll_status_json(const struct gateway_roll *roll,
+                         struct mono serving_since,
+                         struct mono now)
 {
     json_t *list = json_array();
 
     for (const struct gateway_entry *g = roll->at; g < roll->at + roll->n; g++) {
-        const bool works = gateway_roll_way(g, now, now) == GATEWAY_WAY_WORKS;
+        const bool works = gateway_roll_way(g, serving_since, now) == GATEWAY_WAY_WORKS;
         json_t *o = json_object();
 
         put_text(o, "host", g->host);

@@ -72,6 +72,8 @@ json_t *gateway_roll_json(const struct gateway_roll *roll, struct mono now);
 /* Replaces the roll if `said` has a higher version. */
 void gateway_roll_take(struct gateway_roll *roll, const json_t *said, struct mono now);
 
-json_t *gateway_roll_status_json(const struct gateway_roll *roll, struct mono now);
+json_t *gateway_roll_status_json(const struct gateway_roll *roll,
+                                 struct mono serving_since,
+                                 struct mono now);
 
 #endif

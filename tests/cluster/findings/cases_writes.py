@@ -73,6 +73,35 @@ def a_frozen_or_cut_off_pooler_is_found_by_its_probe(run):
 
 
 @only_full
+def a_failover_is_not_green_before_a_gateway_has_reached_the_new_primary(run):
+    """The pooler answers throughout, and a switchover's hold must not pass for a good probe."""
+    lab, _ = cluster(run, gateways=1)
+    old, gateway = lab.primary(), lab.gateways[0]
+    labs.wait_for("the gateway's word", lambda: old.status()["expected_gateways"])
+    labs.wait_for("green", lambda: len(green_agents(LabView(lab))) == 3)
+    others = [n for n in lab.databases if n is not old]
+    rule = ("OUTPUT", "-p", "tcp", "--dport", "5432", "-d", ",".join(n.ip for n in others),
+            "-j", "DROP")
+
+    def check_never_green():
+        for _ in range(10):
+            names = green_agents(LabView(lab))
+            check(not names, f"green although the gateway leads nowhere: {names}")
+            time.sleep(0.4)
+
+    gateway.exec("iptables", "-I", *rule)
+    old.power_off()
+    labs.wait_for("a new primary", lambda: any(n.is_writable() for n in others))
+    time.sleep(1)
+    check_never_green()
+    successor = next(n for n in others if not n.is_writable())
+    lab.hactl("switchover", successor.name, "--force", check=True)
+    check_never_green()
+    gateway.exec("iptables", "-D", *rule)
+    labs.wait_for("green", lambda: len(green_agents(LabView(lab))) == 2, 60)
+
+
+@only_full
 def a_gateway_that_vanishes_is_missed_but_not_one_that_is_replaced_or_stopped(run):
     lab, _ = cluster(run, bouncers=3)
     first, second, last = lab.bouncers

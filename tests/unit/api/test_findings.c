@@ -176,6 +176,19 @@ a_gateway_is_expected_until_it_leaves_or_is_replaced(void **state)
 }
 
 static void
+a_gateway_that_has_not_reached_a_new_primary_is_in_doubt_at_once(void **state)
+{
+    (void)state;
+    hear("a", 3, "", false);
+    hear("a", 2, "refused", false);
+    assert_string_equal(look(), "Healthy:");
+    board.serving_since = mono_add(core.now, -1000);
+    assert_string_equal(look(), "Writes are not confirmed: writes_unconfirmed");
+    hear("a", 0, "", false);
+    assert_string_equal(look(), "Healthy:");
+}
+
+static void
 a_crash_loop_or_an_earlier_release_leaves_no_gateway_to_be_missed(void **state)
 {
     (void)state;
@@ -197,6 +210,8 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(the_verdict_follows_from_the_findings, set_up),
+        cmocka_unit_test_setup(a_gateway_that_has_not_reached_a_new_primary_is_in_doubt_at_once,
+                               set_up),
         cmocka_unit_test_setup(a_primary_without_inodes_takes_no_writes, set_up),
         cmocka_unit_test_setup(no_rule_that_asks_for_attention_is_green, set_up),
         cmocka_unit_test_setup(what_a_member_has_reported_is_shared_and_outlasts_it, set_up),

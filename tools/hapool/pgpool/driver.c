@@ -302,6 +302,12 @@ count_free(const struct hapool_config *config)
     return n < config->n_children ? config->n_children - n : 0;
 }
 
+static bool
+is_port_closed(void)
+{
+    return hold.usual.page->is_closed;
+}
+
 static void
 stop(const struct hapool_config *config, pid_t pooler)
 {
@@ -428,6 +434,7 @@ const struct hapool_driver pgpool_driver = {
     .follow = follow,
     .oldest = oldest,
     .count_free = count_free,
+    .is_closed = is_port_closed,
     .stop = stop,
     .health = health,
 };
