@@ -552,6 +552,14 @@ advise_unreachable(const struct facts *f, const struct picture_member *holder)
         SAY(f->out->risk, "At risk in a failover: what only that server has");
         return;
     }
+    if (!to->is_fresh) { /* it has stopped since the primary's word, or only this agent misses it */
+        STEP(f,
+             ACTION_REPAIR,
+             holder->address,
+             ", or ask the agent on %s, which has heard a standby that can take over",
+             holder->address);
+        return;
+    }
     if (f->core->state.is_paused) {
         type(f, ", or type: ", ACTION_RESUME, NULL);
     }

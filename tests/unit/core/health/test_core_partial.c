@@ -176,6 +176,23 @@ under_declared_the_offered_switchover_works(void **state)
     assert_int_equal(writer(), 1);
 }
 
+/* The primary's last word still names that standby. */
+static void
+no_switchover_is_offered_to_a_standby_that_has_just_stopped(void **state)
+{
+    (void)state;
+    begin(0, FAILOVER_DECLARED, SYNC_QUORUM);
+    close_port(lab.sim->is_postgres_shut, 0);
+    lab_run(&lab, 3 * SICK_MS);
+    assert_string_equal(advice_of(2)->command, "hactl switchover 10.0.0.2");
+    for (struct peer_view *p = lab.nodes[2].core.peers;
+         p < lab.nodes[2].core.peers + CORE_PEERS_MAX;
+         p++) {
+        p->is_dead |= strcmp(p->address, "10.0.0.2") == 0;
+    }
+    assert_string_equal(advice_of(2)->command, "");
+}
+
 /* The record of the synchronous standbys still relies on the successor. */
 static void
 lose_a_successor_that_nobody_has_followed(uint8_t sync)
@@ -309,6 +326,7 @@ main(void)
         cmocka_unit_test(one_standby_that_streams_is_enough),
         cmocka_unit_test(without_the_last_mile_it_stays),
         cmocka_unit_test(under_declared_the_offered_switchover_works),
+        cmocka_unit_test(no_switchover_is_offered_to_a_standby_that_has_just_stopped),
         cmocka_unit_test(a_successor_that_has_acknowledged_nothing_is_not_waited_for),
         cmocka_unit_test(a_successor_with_a_closed_port_stands_back),
         cmocka_unit_test(a_holder_that_is_only_heard_does_not_bar_an_accept),
