@@ -118,7 +118,10 @@ put_sftp() {
     [ -n "$(peek PGBACKREST_REPO1_SFTP_HOST_FINGERPRINT)" ] || pin_host_key "$host" "$port"
     if [ -z "$backup_key" ]; then
         made_key=$(dirname "$env_file")/backup-key backup_key=$made_key
-        [ -e "$made_key" ] || ssh-keygen -q -t ed25519 -N '' -C "hawser $stack" -f "$made_key"
+        [[ -e $made_key || -e $made_key.pub ]] || ssh-keygen -q -t ed25519 -N '' -C "hawser $stack" -f "$made_key"
+        # The comment tells the key of an interrupted init from a user's file, which must not be removed.
+        [[ -f $made_key.pub && $(<"$made_key.pub") = *" hawser $stack" ]] ||
+            die "$made_key or its .pub exists, and init has not made it; name your key with --backup-key, or move it"
         say "$account@$host must admit this key: $(<"$made_key.pub")"
         say "from another terminal, this installs it: ssh-copy-id -f -s -i $made_key -p $port $account@$host"
         doing ''

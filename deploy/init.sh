@@ -207,7 +207,7 @@ write_first_file() {
     with_draft try_answers
     mark_unproven
     keep_draft
-    rm -f "$made_key" "$made_key.pub"
+    [ -z "$made_key" ] || rm -f "$made_key" "$made_key.pub"
 }
 
 # After an interruption, the file has the answers. Other ones would be dropped without a word.

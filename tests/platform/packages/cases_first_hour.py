@@ -72,6 +72,9 @@ def prepare(lab, reader, nas):
     said = refused(reader, f"{init} --backup none --notify {nas.topic.replace(':8098', ':8099')}",
                    "--notify: ntfy: it refuses the connection")
     check(neighbours.TOPIC not in said, "the token shows")
+    reader.shell("echo mine >deploy/backup-key")
+    refused(reader, f"{init} --backup {nas.repository} --notify none", "init has not made it")
+    reader.shell("grep -q mine deploy/backup-key && rm deploy/backup-key")
     refused(reader, f"{init} --backup {nas.repository} --notify none", "must admit this key",
             "the repository does not work")
     check(read(f"{reader.dir}/deploy/hawser.env") == example, "a refused answer is in the file")
