@@ -7,6 +7,7 @@ import collections
 import contextlib
 import errno
 import os
+import re
 import signal
 import subprocess
 import time
@@ -113,6 +114,7 @@ class Faults:
         self.ended_at = {}
         self.expected = collections.defaultdict(set)  # signals that we sent to an agent
         self.surprises = []  # agents that ended by themselves
+        self.filled = set()  # nodes whose disk was made full
         self.later = []  # (monotonic moment, function): steps of a fault that takes several
         self.talks = []  # hactl processes
 
@@ -162,7 +164,14 @@ class Faults:
         if status is None or status == 0 and "term" in self.expected[node] \
                 or "kill" in self.expected[node]:
             return
+        if status == 1 and self.has_met_a_full_disk(node):
+            return
         self.surprises.append((node.name, status))
+
+    def has_met_a_full_disk(self, node):
+        """An agent that cannot store its promises must end. The state needs a new block seldom."""
+        last_run = node.log_text().rpartition(" ev=start ")[2]
+        return node in self.filled and bool(re.search(r"ev=raft_failed .*No space left", last_run))
 
     # ---- faults; each returns its undo, or None ----
 
@@ -361,6 +370,7 @@ class Faults:
     def disk_full(self, _fault, node):
         disk = self.disks[node]
         path = f"{disk.path()}/foreign"
+        self.filled.add(node)
         with open(path, "ab", buffering=0) as f:  # closing would fail on what a buffer still holds
             free = os.statvfs(path)
             size = f.tell() + free.f_bavail * free.f_frsize
