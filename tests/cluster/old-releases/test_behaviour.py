@@ -33,14 +33,34 @@ def variables(checkout, service):
             if name in old or name in shipped.settings()}
 
 
-def observe(lab):
-    primary, standby = lab.nodes
-    gateway = lab.gateways[0]
+def errors_of_a_burst(gateway):
     command, env = gateway.psql(60)
     with concurrent.futures.ThreadPoolExecutor(4 * SESSIONS) as pool:
         burst = list(pool.map(lambda _: labs.run(
             *command, "-c", "SELECT pg_sleep(0.5)", env=env, check=False), range(4 * SESSIONS)))
-    seen = {"errors of a burst": {done.stderr for done in burst if done.returncode != 0},
+    return {done.stderr for done in burst if done.returncode != 0}
+
+
+def raise_level_under_bursts(lab):
+    """A Pgpool that does not balance then detaches the standby."""
+    def raise_level():
+        mixed.release_level(lab, mixed.LEVEL)
+        if lab.pgpool_env.get("PGPOOL_LOAD_BALANCE") != "on":
+            lab.gateways[0].wait_detached(lab.nodes[1])
+
+    errors = set()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        rising = pool.submit(raise_level)
+        while not rising.done():
+            errors |= errors_of_a_burst(lab.gateways[0])
+        rising.result()
+    assert not errors, str(errors)
+
+
+def observe(lab):
+    primary, standby = lab.nodes
+    gateway = lab.gateways[0]
+    seen = {"errors of a burst": errors_of_a_burst(gateway),
             "servers that read": set(gateway.count_sessions(9999, 24)),
             "odd values": primary.sql("SHOW shop.title", "SHOW shop.motto"),
             "reads": standby.sql("SELECT current_setting('hawser.standby_reads', true) "
@@ -81,9 +101,7 @@ def test_clients_see_the_same_after_an_update(place, commit):
         node.stop_agent()
         node.power_off()
     start(ROOT)
-    mixed.release_level(lab, mixed.LEVEL)
-    if lab.pgpool_env.get("PGPOOL_LOAD_BALANCE") != "on":
-        lab.gateways[0].wait_detached(lab.nodes[1])  # it may cut the clients of that moment
+    raise_level_under_bursts(lab)
     done = lab.hactl("settings", "apply", "-", input=saved, check=True)
     assert "nothing to change" in done.stdout
     now = observe(lab)
