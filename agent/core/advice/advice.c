@@ -7,6 +7,7 @@
 #include "agent/core/advice/standstill.h"
 #include "agent/core/failover/loss.h"
 #include "agent/core/io/rules.h"
+#include "agent/core/membership/links.h"
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/upgrade/governor_level.h"
 #include "base/level.h"
@@ -169,20 +170,38 @@ offer_force(const struct facts *f, const char *member)
     }
 }
 
+/* Raft's leader hears that member, which hears no answer and so cannot use the log. */
+static bool
+is_only_heard(const struct facts *f, const struct candidate *c)
+{
+    return c->is_fresh && f->core->raft.is_ready && links_is_deaf(f->core, c->status);
+}
+
 static void
 offer_accept(const struct facts *f, const char *lead, const struct candidate *to)
 {
     struct candidate willing[HA_MEMBER_SLOTS];
+    const char *cut_off = NULL;
     size_t n = 0;
 
-    /* `accept` refuses a member whose tags keep it from taking over. */
+    /* `accept` refuses a member whose tags keep it from taking over, or that has no leader. */
     for (const struct candidate *c = f->list; c < f->list + f->n; c++) {
-        if (c->is_fresh && !c->status->is_nofailover &&
-            rejoin_timeline(&f->core->state, &c->status->pg) != 0) {
+        if (c->member->kind == MEMBER_DATABASE && is_only_heard(f, c)) {
+            cut_off = c->member->address;
+        } else if (c->is_fresh && !c->status->is_nofailover &&
+                   rejoin_timeline(&f->core->state, &c->status->pg) != 0) {
             willing[n++] = *c;
         }
     }
-    if (to == NULL || (to->is_fresh && to->status->is_nofailover)) {
+    if (cut_off != NULL) {
+        STEP(f,
+             ACTION_REPAIR,
+             cut_off,
+             "%s the network to %s",
+             f->out->n_steps == 0 ? "Repair" : ", and repair",
+             cut_off);
+    }
+    if (to == NULL || (to->is_fresh && to->status->is_nofailover) || is_only_heard(f, to)) {
         to = n != 0 ? candidate_first(f->core, willing, n, OCCASION_ANY_DATA)
                     : first_for(f, OCCASION_ANY_DATA);
     }
@@ -193,7 +212,7 @@ offer_accept(const struct facts *f, const char *lead, const struct candidate *to
              "%s the tags that keep %s from taking over (hactl tags), and ask again",
              f->out->n_steps == 0 ? "Remove" : "; or remove",
              to->member->address);
-    } else if (to != NULL) {
+    } else if (to != NULL && !is_only_heard(f, to)) {
         type(f, lead, ACTION_ACCEPT, to->member->address);
     }
 }

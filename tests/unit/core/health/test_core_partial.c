@@ -274,6 +274,9 @@ a_holder_that_is_only_heard_does_not_bar_an_accept(void **state)
     close_port(lab.sim->is_agent_shut, 1);
     lab_run(&lab, 30000);
     assert_int_equal(writer(), -1);
+    assert_string_equal(advice_of(lab_leader(&lab))->command, "hactl accept 10.0.0.1");
+    assert_string_equal(advice_of(lab_leader(&lab))->steps[0].text,
+                        "Repair the network to 10.0.0.2");
     agent_give(&lab.nodes[0], &accept);
     lab_run(&lab, 10000);
     assert_int_equal(writer(), 0);
