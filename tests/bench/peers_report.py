@@ -1,7 +1,7 @@
 """Makes the tables and the picture of tests/bench/peers from what it has measured.
 
 A result has the keys `sync`, `timing`, `notes` and `seen`: for each cluster and event, one record
-for each run. `short` has the same for the cluster with a short lease.
+for each run.
 """
 import math
 import os
@@ -13,8 +13,6 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 EVENTS = {"switchover": "planned switchover", "crash": "PostgreSQL is killed",
           "power": "the node loses power", "cut": "the node is cut off",
           "kill": "the agent is killed", "freeze": "the agent freezes"}
-OF_NODE = ("power", "cut")
-SHORT_LEASE_MS = 500
 COLOURS = ("#0b6e99", "#c2570c", "#6b7280")
 LEAST_S, MOST_S = 0.1, 100  # of the picture's axis
 LEFT, WIDTH, BAR = 160, 520, 14
@@ -44,22 +42,27 @@ def markdown(head, rows):
     return "".join(f"| {' | '.join(row)} |\n" for row in (head, ["---"] * len(head), *rows))
 
 
+def usual_client(runs):
+    """The peers ship no gateway, so theirs is the client that finds a new primary soonest."""
+    return "gateway" if any(run["gateway"] for run in runs) else "kept"
+
+
 def outage_table(result):
     seen = result["seen"]
     names = list(seen)
-    return markdown(["what happens to the primary", names[0], "through Pgpool-II", *names[1:]], [
-        [EVENTS[event], outage(seen[names[0]][event], "kept"),
-         outage(seen[names[0]][event], "gateway"),
-         *(outage(seen[name][event], "kept") for name in names[1:])]
+    return markdown(["what happens to the primary", names[0], "without its gateway", *names[1:]], [
+        [EVENTS[event], outage(seen[names[0]][event], "gateway"),
+         *(outage(seen[name][event], "kept") for name in names)]
         for event in events_of(result)])
 
 
 def harm_table(result):
     """"" if nothing went wrong."""
     def harm(runs):
+        client = "gateway" if usual_client(runs) == "gateway" else "reconnecting"
         found = {"lost": sum(run["lost"] for run in runs),
                  "on a second primary": sum(run["late"] for run in runs),
-                 "times stuck": times(runs, "reconnecting").count(None)}
+                 "times stuck": times(runs, client).count(None)}
         return ", ".join(f"{n:,} {what}" for what, n in found.items() if n) or "none"
     rows = [[EVENTS[event], *(harm(runs[event]) for runs in result["seen"].values())]
             for event in events_of(result)]
@@ -67,24 +70,21 @@ def harm_table(result):
     return markdown(["harm to writes", *result["seen"]], rows) if rows else ""
 
 
-def short_lease_text(result, has_range=True):
-    found = [f"{outage(result['short'][event], 'kept', has_range)} when {EVENTS[event]}"
-             for event in events_of(result) if event in OF_NODE]
-    said = f"With `HA_SHORT_LEASE_MS={SHORT_LEASE_MS}`, Hawser's figure is {', and '.join(found)}."
-    return f"\n{textwrap.fill(said, 120)}\n" if found else ""
-
-
 def text(result):
-    return "\n".join((outage_table(result) + short_lease_text(result),
+    return "\n".join((outage_table(result),
                       harm_table(result) or "No cluster lost a write, or had a second primary.\n",
                       textwrap.fill(result["notes"], 120) + "\n"))
 
 
 def headline(result):
+    def cell(runs):
+        errors = statistics.median_high(run["errors"] for run in runs)
+        lost = sum(run["lost"] for run in runs)
+        return f"{outage(runs, usual_client(runs), has_range=False)} / {errors:,} / {lost:,}"
     seen = result["seen"]
-    return markdown(["seconds without writes", *seen], [
-        [EVENTS[event], *(outage(runs[event], "kept", has_range=False) for runs in seen.values())]
-        for event in events_of(result)]) + short_lease_text(result, has_range=False)
+    return markdown(["seconds without writes / errors / lost commits", *seen], [
+        [EVENTS[event], *(cell(runs[event]) for runs in seen.values())]
+        for event in events_of(result)])
 
 
 def x_of(seconds):
@@ -93,8 +93,8 @@ def x_of(seconds):
 
 
 def bar(runs, colour, y):
-    found = times(runs, "kept")
-    label = outage(runs, "kept", has_range=False)
+    found = times(runs, usual_client(runs))
+    label = outage(runs, usual_client(runs), has_range=False)
     if not found or None in found:
         return [f'<text x="{LEFT + 4}" y="{y + 11}" fill="{colour}">{label}</text>']
     return [f'<rect x="{LEFT}" y="{y}" width="{x_of(statistics.median(found)) - LEFT:.1f}" '
