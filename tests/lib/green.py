@@ -9,6 +9,7 @@ from harness import LabError, wait_for
 from waiting import NoAnswer
 
 JUDGE_S = 10
+ATTEMPT_S = 3  # so long a client waits for an answer, before it tries anew
 WRITE = "CREATE TEMPORARY TABLE hawser_green () ON COMMIT DROP"
 # The scenario has locked this very client out, which says nothing about the applications.
 NOT_ADMITTED = re.compile(r"password|authentication|pg_hba|pool_hba|certificate|SSL required|"
@@ -74,7 +75,7 @@ class LabView:
         if not (node.init and node.init.alive()):
             return f"{node.name} is off"
         try:
-            node.sql(WRITE, seconds=3)
+            node.sql(WRITE, seconds=ATTEMPT_S)
         except LabError as e:
             return str(e)
         return ""
@@ -119,8 +120,11 @@ def check_nothing_critical(view, suite):
 
 def green_in_vain(pages, acks_ns):
     """Of a history. `pages` has (asked_ns, answered_ns, name, whether green), and `acks_ns` the
-    moments at which the client's writes were acknowledged; the first one comes before all pages."""
+    moments at which the client's writes were acknowledged; one comes before all pages, and one
+    after them. At the end of an outage, an agent may know of the way before the client does."""
     for asked_ns, answered_ns, name, was_green in pages:
-        last_ns = max(ns for ns in acks_ns if ns <= answered_ns)
-        if was_green and asked_ns - last_ns > JUDGE_S * 1e9:
-            yield f"{name} is green {(asked_ns - last_ns) / 1e9:.1f} s after the last write"
+        since_s = (asked_ns - max(ns for ns in acks_ns if ns <= answered_ns)) / 1e9
+        until_s = (min(ns for ns in acks_ns if ns > answered_ns) - answered_ns) / 1e9
+        if was_green and since_s > JUDGE_S and until_s > ATTEMPT_S + 1:
+            yield (f"{name} is green {since_s:.1f} s after the last write, and {until_s:.1f} s "
+                   "before the next")

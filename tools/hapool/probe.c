@@ -43,8 +43,8 @@ tell(struct probe *p, const struct probe_place *place, unsigned sessions_full, b
     (void)gethostname(host, sizeof host - 1);
     text_make_printable(host);
     /* clang-format off */
-    p->call = hapool_agents_tell(place->agents, json_pack("{s:s,s:s,s:s,s:i,s:b}",
-        "host", host, "kind", place->driver->name, "why", p->why,
+    p->call = hapool_agents_tell(place->agents, json_pack("{s:s,s:s,s:s,s:I,s:i,s:b}",
+        "host", host, "kind", place->driver->name, "why", p->why, "reign", (json_int_t)p->reached,
         "sessions_full", (int)sessions_full, "has_left", has_left));
     /* clang-format on */
 }
@@ -59,6 +59,7 @@ finish(struct probe *p, const struct probe_place *place, const char *why)
     (void)snprintf(p->why, sizeof p->why, "%.*s", (int)strcspn(why, "\n"), why);
     text_make_printable(p->why);
     hang_up(p);
+    p->reached = p->why[0] == 0 ? p->reign : p->reached;
     p->n_failures = p->why[0] == 0 ? 0 : p->n_failures + 1;
     p->next_at = clock_ms() + (p->why[0] != 0 && p->n_failures < 3 ? AGAIN_MS : EVERY_MS);
     p->login_at = p->why[0] != 0 ? 0 : p->login_at;
@@ -185,11 +186,12 @@ begin(struct probe *p, const struct probe_place *place)
         finish(p, place, fact->is_opened ? "it has not started yet" : "it knows no primary");
         return;
     }
-    p->login_at = fact->reign != p->reign ? 0 : p->login_at;
+    p->login_at = fact->reign != p->reached ? 0 : p->login_at;
     p->reign = fact->reign;
     p->was_held = false;
     if (n_free < 2 && !is_closed) { /* the probe would take the last session from a client */
         p->why[0] = 0;
+        p->reached = p->reign;
         p->next_at = clock_ms() + EVERY_MS;
         tell(p, place, n_free == 0 ? place->config->n_children : 0, false);
     } else if (is_closed || clock_ms() >= p->login_at) {

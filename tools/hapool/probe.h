@@ -28,6 +28,7 @@ struct probe {
     int64_t login_at;
     uint64_t reign;      /* of the last probe */
     bool was_held;       /* since then: a new primary comes as planned */
+    uint64_t reached;    /* the reign of the last good probe */
     unsigned n_failures; /* in a row */
     char why[240];       /* the last one has failed; "" = it has not */
     char verdict[240];   /* of the answer so far */

@@ -20,7 +20,7 @@ struct api_board {
     bool has_hooks;      /* or a webhook */
     bool has_all_events; /* HA_EVENTS=all: those get findings too */
     struct gateway_roll gateways;
-    struct mono serving_since; /* of the present primary; 0 = none serves */
+    struct gateway_primary primary;
     /* The whole message of PostgreSQL's last operation, if that has failed. */
     char failure[2 * HA_ERR_TEXT_MAX];
     char last_words[HA_ERR_TEXT_MAX]; /* why this agent ends, if a fault ends it */

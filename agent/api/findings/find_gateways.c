@@ -9,6 +9,7 @@
 #include "agent/api/api_json.h"
 #include "agent/api/findings/board.h"
 #include "agent/api/findings/finders.h"
+#include "agent/api/findings/findings.h"
 
 #define CANARY_DOUBT_MS 7000
 #define PCP_PATIENCE_MS 10000 /* after a primary has opened */
@@ -28,6 +29,17 @@ roll_of(const struct finder *f)
     return board != NULL ? &board->gateways : &NONE;
 }
 
+struct gateway_primary
+findings_gateway_primary(const struct picture *p)
+{
+    const struct api_board *board = p->view->board;
+    struct gateway_primary primary = board != NULL ? board->primary : (struct gateway_primary){0};
+    const bool serves = p->leader != NULL && !p->leader->status.is_closed;
+
+    gateway_primary_follow(&primary, serves ? p->core->state.reign : 0, p->now);
+    return primary;
+}
+
 /* Without a primary no gateway can lead anywhere, so none is judged. 0 = none serves. */
 static struct mono
 serving_since(const struct finder *f)
@@ -40,7 +52,18 @@ serving_since(const struct finder *f)
     if (!serves || p->view->board == NULL) {
         return (struct mono){0};
     }
-    return p->view->board->serving_since.ms != 0 ? p->view->board->serving_since : p->now;
+    const struct mono since = findings_gateway_primary(p).since;
+
+    return since.ms != 0 ? since : p->now;
+}
+
+static enum gateway_way
+way_of(const struct finder *f, const struct gateway_entry *g)
+{
+    struct gateway_primary primary = findings_gateway_primary(f->picture);
+
+    primary.since = serving_since(f);
+    return gateway_roll_way(g, primary, f->picture->now);
 }
 
 struct tally {
@@ -57,7 +80,7 @@ count_kind(const struct finder *f, enum gateway_kind kind)
     for (size_t i = 0; i < roll->n && serving_since(f).ms != 0; i++) {
         if (roll->at[i].kind == kind) {
             tally.n++;
-            tally.of[gateway_roll_way(&roll->at[i], serving_since(f), f->picture->now)]++;
+            tally.of[way_of(f, &roll->at[i])]++;
         }
     }
     return tally;
@@ -191,8 +214,7 @@ find_lost_gateways(const struct finder *f)
     for (const struct gateway_entry *g = roll->at; g < roll->at + roll->n; g++) {
         const struct tally tally = count_kind(f, g->kind);
 
-        if (tally.of[GATEWAY_WAY_FAILS] < tally.n &&
-            gateway_roll_way(g, serving_since(f), now) == GATEWAY_WAY_FAILS) {
+        if (tally.of[GATEWAY_WAY_FAILS] < tally.n && way_of(f, g) == GATEWAY_WAY_FAILS) {
             json_t *finding = finding_add(f,
                                           NULL,
                                           "The gateway %s (%s) does not serve: %s",

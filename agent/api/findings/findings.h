@@ -10,6 +10,7 @@
 #define HA_API_FINDINGS_H
 
 #include "agent/api/findings/finding.h"
+#include "agent/api/gateway/gateway_roll.h"
 #include "agent/api/metrics_page.h"
 
 /* The gravest come first. */
@@ -17,6 +18,9 @@ json_t *findings_json(const struct picture *p);
 
 /* Those of that list that go into this agent's report. */
 json_t *findings_to_report(const struct picture *p, const json_t *findings);
+
+/* The board's, brought up to the moment of the picture. */
+struct gateway_primary findings_gateway_primary(const struct picture *p);
 
 /* NULL for a code that this version does not know. */
 const struct finding_kind *findings_kind(const char *code);

@@ -101,8 +101,9 @@ say_gateways(const struct picture *p, char *out, size_t size)
 
     out[0] = 0;
     for (size_t i = 0; i < n; i++) {
-        n_working += gateway_roll_way(&board->gateways.at[i], board->serving_since, p->now) ==
-                     GATEWAY_WAY_WORKS;
+        n_working +=
+            gateway_roll_way(&board->gateways.at[i], findings_gateway_primary(p), p->now) ==
+            GATEWAY_WAY_WORKS;
     }
     if (n > 0) {
         (void)snprintf(out, size, "; gateways that lead to it: %zu of %zu", n_working, n);
@@ -241,8 +242,9 @@ verdict_put_status(json_t *status, const struct picture *p)
     (void)json_object_set_new(
         status,
         "expected_gateways",
-        board == NULL ? json_array()
-                      : gateway_roll_status_json(&board->gateways, board->serving_since, p->now));
+        board == NULL
+            ? json_array()
+            : gateway_roll_status_json(&board->gateways, findings_gateway_primary(p), p->now));
 }
 
 void

@@ -12,6 +12,23 @@ static const struct {
     const char *title;
 } KINDS[GATEWAY_KIND_COUNT] = {{"pgpool", "Pgpool-II"}, {"pgbouncer", "PgBouncer"}};
 
+void
+gateway_primary_follow(struct gateway_primary *primary, uint64_t reign, struct mono now)
+{
+    if (reign == 0) {
+        primary->since = (struct mono){0};
+        return;
+    }
+    if (reign != primary->reign) {
+        primary->earlier_seen_at = primary->seen_at;
+    }
+    if (reign != primary->reign || primary->since.ms == 0) {
+        primary->since = now;
+    }
+    primary->reign = reign;
+    primary->seen_at = now;
+}
+
 const char *
 gateway_kind_title(enum gateway_kind kind)
 {
@@ -39,6 +56,7 @@ read_entry(const json_t *o, struct gateway_entry *g)
     copy_printable(g->host, sizeof g->host, get_text(o, "host"));
     copy_printable(g->why, sizeof g->why, get_text(o, "why"));
     g->sessions_full = n_full > 0 && n_full <= UINT16_MAX ? (unsigned)n_full : 0;
+    g->reign = (uint64_t)json_integer_value(json_object_get(o, "reign"));
     g->has_left = json_is_true(json_object_get(o, "has_left"));
     return g->kind < GATEWAY_KIND_COUNT && g->name[0] != 0;
 }
@@ -179,15 +197,18 @@ gateway_roll_take_unprobed(struct gateway_roll *roll, size_t n_serving, struct m
 }
 
 enum gateway_way
-gateway_roll_way(const struct gateway_entry *g, struct mono serving_since, struct mono now)
+gateway_roll_way(const struct gateway_entry *g, struct gateway_primary primary, struct mono now)
 {
     const int64_t silence_ms = mono_sub(now, g->good_at);
 
-    if (silence_ms >= GATEWAY_FAILS_MS && mono_sub(now, serving_since) >= GATEWAY_FAILS_MS) {
+    if (silence_ms >= GATEWAY_FAILS_MS && mono_sub(now, primary.since) >= GATEWAY_FAILS_MS) {
         return GATEWAY_WAY_FAILS;
     }
-    /* Applications have waited through the time without a primary already. */
-    const bool has_not_followed = g->why[0] != 0 && mono_before(g->good_at, serving_since);
+    /* Applications have waited through the time without a primary already. A pooler answers in
+     * that time too, and its word of a failure may never arrive, so the reign has to tell. */
+    const bool has_not_followed =
+        (g->why[0] != 0 && mono_before(g->good_at, primary.since)) ||
+        (g->reign < primary.reign && mono_sub(now, primary.earlier_seen_at) >= GATEWAY_FOLLOWS_MS);
 
     return g->has_left || has_not_followed || silence_ms >= GATEWAY_DOUBT_MS ? GATEWAY_WAY_UNKNOWN
                                                                              : GATEWAY_WAY_WORKS;
@@ -198,6 +219,7 @@ gateway_roll_why(const struct gateway_entry *g, struct mono now)
 {
     return g->has_left                         ? "it was stopped"
            : gateway_roll_has_vanished(g, now) ? "it has vanished"
+           : g->why[0] == 0                    ? "it has not reached the new primary yet"
                                                : g->why;
 }
 
@@ -215,6 +237,7 @@ gateway_roll_json(const struct gateway_roll *roll, struct mono now)
         put_int(o, "first_ms", mono_sub(now, g->first_at));
         put_int(o, "heard_ms", mono_sub(now, g->heard_at));
         put_int(o, "good_ms", mono_sub(now, g->good_at));
+        put_u64(o, "reign", g->reign);
         put_int(o, "sessions_full", g->sessions_full);
         put_bool(o, "has_left", g->has_left);
         put_bool(o, "has_replaced", g->has_replaced);
@@ -258,13 +281,13 @@ gateway_roll_take(struct gateway_roll *roll, const json_t *said, struct mono now
 
 json_t *
 gateway_roll_status_json(const struct gateway_roll *roll,
-                         struct mono serving_since,
+                         struct gateway_primary primary,
                          struct mono now)
 {
     json_t *list = json_array();
 
     for (const struct gateway_entry *g = roll->at; g < roll->at + roll->n; g++) {
-        const bool works = gateway_roll_way(g, serving_since, now) == GATEWAY_WAY_WORKS;
+        const bool works = gateway_roll_way(g, primary, now) == GATEWAY_WAY_WORKS;
         json_t *o = json_object();
 
         put_text(o, "host", g->host);

@@ -19,6 +19,7 @@
 #include "base/mono.h"
 
 #define GATEWAY_ROLL_MAX 32
+#define GATEWAY_FOLLOWS_MS 6000 /* from the end of one primary to a login at the next */
 #define GATEWAY_DOUBT_MS 8000
 #define GATEWAY_FAILS_MS 15000
 
@@ -33,6 +34,7 @@ struct gateway_entry {
     struct mono first_at;
     struct mono heard_at;
     struct mono good_at;    /* its last probe that reached the primary */
+    uint64_t reign;         /* of that primary */
     unsigned sessions_full; /* their number, while all are in use; else 0 */
     bool has_left;
     bool has_replaced; /* another one */
@@ -44,6 +46,17 @@ struct gateway_roll {
     size_t n;
     struct gateway_entry at[GATEWAY_ROLL_MAX];
 };
+
+/* The primary to which the gateways have to lead, as one agent has seen it. */
+struct gateway_primary {
+    uint64_t reign;    /* the last one that has served */
+    struct mono since; /* 0 = none serves now */
+    struct mono seen_at;
+    struct mono earlier_seen_at; /* the same, of the reign before */
+};
+
+/* `reign` is 0 while no primary serves. */
+void gateway_primary_follow(struct gateway_primary *primary, uint64_t reign, struct mono now);
 
 const char *gateway_kind_title(enum gateway_kind kind);
 
@@ -60,9 +73,9 @@ bool gateway_roll_take_unprobed(struct gateway_roll *roll, size_t n_serving, str
 /* It has stopped, or says nothing any more. */
 bool gateway_roll_has_vanished(const struct gateway_entry *g, struct mono now);
 
-/* The time without a primary, before `serving_since`, is not the gateway's fault. */
+/* The time without a primary is not the gateway's fault. */
 enum gateway_way
-gateway_roll_way(const struct gateway_entry *g, struct mono serving_since, struct mono now);
+gateway_roll_way(const struct gateway_entry *g, struct gateway_primary primary, struct mono now);
 
 const char *gateway_roll_why(const struct gateway_entry *g, struct mono now);
 
@@ -73,7 +86,7 @@ json_t *gateway_roll_json(const struct gateway_roll *roll, struct mono now);
 void gateway_roll_take(struct gateway_roll *roll, const json_t *said, struct mono now);
 
 json_t *gateway_roll_status_json(const struct gateway_roll *roll,
-                                 struct mono serving_since,
+                                 struct gateway_primary primary,
                                  struct mono now);
 
 #endif

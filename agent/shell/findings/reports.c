@@ -35,7 +35,6 @@ struct agent_reports {
     struct mono sent_at;
     json_t *sent;  /* the last report, without what changes by itself */
     json_t *saved; /* the same of the file */
-    uint64_t serving_reign;
     struct offload work;
     char *file_text; /* belongs to the thread while that runs */
     int file_errno;
@@ -318,12 +317,7 @@ run_round(struct agent *agent, bool is_forced)
     struct picture p;
 
     picture_make(&p, &view);
-    const uint64_t reign = p.leader == NULL || p.leader->status.is_closed ? 0 : p.core->state.reign;
-
-    if (reign != r->serving_reign) {
-        r->board.serving_since.ms = reign == 0 ? 0 : p.now.ms;
-    }
-    r->serving_reign = reign;
+    r->board.primary = findings_gateway_primary(&p);
     r->round_at = agent->core.now;
     is_forced |= follow_pcp(&r->board.gateways, p.core);
     json_t *findings = findings_json(&p);

@@ -212,7 +212,7 @@ class Trial:
         self.lab.start_gateways()
         self.lab.create_ledger()
         self.application = self.lab.traffic(self.lab.gateways[0].ip, writers=1, readers=0,
-                                            wait_ms=3000, pause_us=200_000)
+                                            wait_ms=green.ATTEMPT_S * 1000, pause_us=200_000)
         self.application.wait("W", now)
         self.watcher = Watcher(self.lab, f"{self.folder}/status.jsonl")
         self.watcher.start()
@@ -351,14 +351,12 @@ class Trial:
         return bad
 
     def judge_green(self):
-        since = labs.boottime_ns()
-        self.application.wait("W", since)
-
         def critical():
             return set().union(*(green.critical(n.status()) for n in self.lab.nodes))
         labs.wait_for("the last critical finding to end", lambda: not critical(), 60, every=0.5,
                       saw=critical)
         pages = list(self.watcher.verdicts)
+        self.application.wait("W", labs.boottime_ns())
         self.application.stop()
         acks_ns = [int(words[2]) for words in self.application.lines("W")]
         return list(green.green_in_vain(pages, acks_ns))

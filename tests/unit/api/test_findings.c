@@ -57,9 +57,8 @@ set_up(void **state)
     json_decref(board.reports);
     json_decref(board.mutes);
     scene_healthy(&core, 1);
-    board = (struct api_board){.reports = json_object(),
-                               .mutes = json_object(),
-                               .serving_since = mono_add(core.now, -60000)};
+    board = (struct api_board){.reports = json_object(), .mutes = json_object()};
+    gateway_primary_follow(&board.primary, core.state.reign, mono_add(core.now, -60000));
     return 0;
 }
 
@@ -137,8 +136,9 @@ static void
 hear(const char *name, int ago_s, const char *why, bool has_left)
 {
     /* clang-format off */
-    json_t *word = json_pack("{s:s,s:s,s:s,s:s,s:b}",
-        "gateway", name, "host", name, "kind", "pgbouncer", "why", why, "has_left", has_left);
+    json_t *word = json_pack("{s:s,s:s,s:s,s:s,s:b,s:I}",
+        "gateway", name, "host", name, "kind", "pgbouncer", "why", why, "has_left", has_left,
+        "reign", (json_int_t)board.primary.reign);
     /* clang-format on */
 
     assert_true(gateway_roll_hear(&board.gateways, word, mono_add(core.now, -ago_s * 1000LL)));
@@ -182,9 +182,30 @@ a_gateway_that_has_not_reached_a_new_primary_is_in_doubt_at_once(void **state)
     hear("a", 3, "", false);
     hear("a", 2, "refused", false);
     assert_string_equal(look(), "Healthy:");
-    board.serving_since = mono_add(core.now, -1000);
+    board.primary.since = mono_add(core.now, -1000);
     assert_string_equal(look(), "Writes are not confirmed: writes_unconfirmed");
     hear("a", 0, "", false);
+    assert_string_equal(look(), "Healthy:");
+}
+
+static void
+a_good_probe_of_an_earlier_primary_counts_only_shortly_after_its_end(void **state)
+{
+    (void)state;
+    board.primary = (struct gateway_primary){0};
+    gateway_primary_follow(&board.primary, core.state.reign - 1, mono_add(core.now, -2000));
+    hear("a", 1, "", false);
+    assert_string_equal(look(), "Healthy:");
+    board.primary.seen_at = mono_add(core.now, -12000);
+    assert_string_equal(look(), "Writes are not confirmed: writes_unconfirmed");
+    gateway_primary_follow(&board.primary, core.state.reign, core.now);
+    assert_string_equal(look(), "Writes are not confirmed: writes_unconfirmed");
+    hear("a", 0, "", false);
+    json_t *said = gateway_roll_json(&board.gateways, core.now);
+
+    board.gateways = (struct gateway_roll){0};
+    gateway_roll_take(&board.gateways, said, core.now);
+    json_decref(said);
     assert_string_equal(look(), "Healthy:");
 }
 
@@ -211,6 +232,8 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(the_verdict_follows_from_the_findings, set_up),
         cmocka_unit_test_setup(a_gateway_that_has_not_reached_a_new_primary_is_in_doubt_at_once,
+                               set_up),
+        cmocka_unit_test_setup(a_good_probe_of_an_earlier_primary_counts_only_shortly_after_its_end,
                                set_up),
         cmocka_unit_test_setup(a_primary_without_inodes_takes_no_writes, set_up),
         cmocka_unit_test_setup(no_rule_that_asks_for_attention_is_green, set_up),
