@@ -2,7 +2,7 @@
  * position.h - how much WAL the newest recorded timeline is known to have (S2).
  *
  * It only grows while that timeline is the newest, but where an operator gives data up. From level
- * 6 on; below it stays all zero. docs/protocol.md, section 2.
+ * 6 on; below it stays all zero. docs/internals/protocol.md, section 2.
  *
  * Pure: no clock, no memory.
  */

@@ -8,7 +8,8 @@
     ./test fence gateway             those suites, by name or folder; --list has all
     ./test integration agent_frozen  one test; `./test integration --list` names all
 
-The suites fence, integration, gateway and backup run last, in a Debian 13 like the default image.
+Five suites run last, in a Debian 13 like the default image: fence, integration, gateway, backup
+and findings.
 Other options go to pytest, such as --lf, -x or --durations=20.
 """
 import argparse

@@ -2,7 +2,7 @@
  * copies.h - which member has more WAL than the successor, or may have (S2).
  *
  * Every member with a database counts, whether or not it may be the primary itself.
- * docs/protocol.md, section 4.
+ * docs/internals/protocol.md, section 4.
  */
 #ifndef HA_CORE_COPIES_H
 #define HA_CORE_COPIES_H

@@ -1,6 +1,6 @@
 /*
  * rules_position.h - a member's duties to the position in the log (S2): to raise it, and to open no
- * reign before it. docs/protocol.md, section 4.
+ * reign before it. docs/internals/protocol.md, section 4.
  */
 #ifndef HA_CORE_RULES_POSITION_H
 #define HA_CORE_RULES_POSITION_H
