@@ -351,8 +351,9 @@ def green_is_allowed_for_ten_seconds_without_a_write():
                 green.is_green({"verdict": {"writes": writes, "level": level}}))
         return list(green.green_in_vain([page], [0, SECOND, 20 * SECOND, 22 * SECOND]))
     assert faults("work", "good", 12) and faults("work", "warn", 15)
-    assert not (faults("work", "good", 11) or faults("work", "good", 17) or faults("work", "good", 21)
-                or faults("fail", "bad", 15) or faults("unknown", "warn", 15))
+    assert not (faults("work", "good", 11) or faults("work", "good", 17)
+                or faults("work", "good", 21) or faults("fail", "bad", 15)
+                or faults("unknown", "warn", 15))
 
 
 @scenario
