@@ -100,7 +100,9 @@ def a_lost_primary_and_its_return_give_few_messages_and_an_update_none(run):
     lost.start()
     wait_message(mock, "ended", "member_lost")
     wait_healthy(lab)
-    time.sleep(3)  # a sender that stops before it has told the others has its message repeated
+    # A sender that stops before it has told the others has its message repeated.
+    labs.wait_for("all members to know that the end was told", lambda: not any(
+        "member_lost" in read(f"{n.dir}/data/state/findings") for n in lab.nodes))
     n_incident = len(messages(mock))
     for node in lab.nodes:
         node.stop_agent()

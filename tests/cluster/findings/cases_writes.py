@@ -10,7 +10,9 @@ from clusters import labs
 import disks
 from findingslab import check_status, cluster, wait_healthy
 from green import JUDGE_S, LabView, check_not_green_in_vain, green_agents
-from harness import check, only_full, scenario
+from harness import check, let_pass, only_full, scenario
+
+DOUBT_S = 8  # GATEWAY_DOUBT_MS of gateway_roll.h
 
 
 def signal_pooler(gateway, number):
@@ -110,6 +112,10 @@ def a_gateway_that_vanishes_is_missed_but_not_one_that_is_replaced_or_stopped(ru
         labs.wait_for(f"{n} gateways to be expected", lambda: all(
             len(node.status()["expected_gateways"]) == n for node in lab.nodes))
     wait_expected(3)
+    # A gateway whose last word came before another one's first would count as replaced by that one.
+    let_pass(DOUBT_S)
+    labs.wait_for("a later word of each", lambda: all(
+        g["is_serving"] for node in lab.nodes for g in node.status()["expected_gateways"]))
     first.stop_agent()
     wait_expected(2)
     second.power_off()
