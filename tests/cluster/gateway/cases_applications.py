@@ -4,6 +4,7 @@ Each program of drivers/ prints a query's answer at the usual address, then at t
 then in a transaction that lasts until the end of its input. It repeats a transaction that fails.
 """
 import os
+import re
 import shutil
 import subprocess
 
@@ -25,6 +26,9 @@ FRAMEWORKS = {"Django": [PYTHON, f"{PROGRAMS}/django_app.py"],
 def start(lab, name):
     place = f"{lab.dir}/drivers"
     text = pages.blocks(name, "docs/guide/applications.md")[0][1]
+    # `app add` names the role after its database, and the lab's role has another name.
+    text, n_roles = re.subn(r'(?i)(user(?:name)?"?[:=] ?"?)shop', r"\1app", text)
+    check(n_roles, f"{name} does not log in as the role that `app add shop` makes")
     labs.write_private(f"{place}/settings", text.replace("5432", str(gateways.PORT)))
     program = subprocess.Popen(
         ["ip", "netns", "exec", f"{lab.prefix}-sw", "unshare", "--mount", "sh", "-c",

@@ -124,7 +124,7 @@ open_backups(struct context *c)
                    sizeof done,
                    "Open, read-only: %s\n"
                    "On %s, type: hactl backups dump --dbname NAME --table NAME\n"
-                   "or: psql -h %s -p 5432 -U %s\n"
+                   "or, in its container if it has one: psql -h %s -p 5432 -U %s -d NAME\n"
                    "Afterwards: hactl backups close",
                    text,
                    picture_word(page, "node"),
