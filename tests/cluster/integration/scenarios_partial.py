@@ -42,7 +42,7 @@ def mend(lab):
 
 def lead(lab, wanted):
     """Chance decides who leads Raft. A leader that restarts passes the leadership on."""
-    for _ in range(8):
+    for _ in range(30):
         wait_settled(lab)
         leader = wait_for("a leader", lambda: raft_leader(lab))
         if leader is wanted:
