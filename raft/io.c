@@ -133,17 +133,19 @@ cut_before_change(const struct raft *r, struct raft_append_entries *args)
 }
 
 /* G11: an answer from a later term makes the core step down. */
-static void
+static bool
 end_term_for_restored(struct raft_node *node, struct raft_message *m)
 {
-    if (io_note_refusal(node, m->server_id, m->append_entries_result.last_log_index)) {
-        node_log(node,
-                 LOG_LEVEL_WARN,
-                 "raft_follower_restored",
-                 "%s lacks entries that it had confirmed; ending this term",
-                 m->server_address);
-        m->append_entries_result.term++;
+    if (!io_note_log_end(node, m->server_id, m->append_entries_result.last_log_index)) {
+        return false;
     }
+    node_log(node,
+             LOG_LEVEL_WARN,
+             "raft_follower_restored",
+             "%s lacks entries that it had confirmed; ending this term",
+             m->server_address);
+    m->append_entries_result.term++;
+    return true;
 }
 
 /* Applies the guards to what came in. False: it was taken care of, libraft does not see it. */
@@ -157,8 +159,7 @@ guard_incoming(struct raft_node *node, struct raft_message *m)
         if (r->state != RAFT_LEADER || m->append_entries_result.term != r->current_term) {
             return true;
         }
-        if (m->append_entries_result.rejected != 0) {
-            end_term_for_restored(node, m);
+        if (end_term_for_restored(node, m) || m->append_entries_result.rejected != 0) {
             return true;
         }
         io_note_ack(node, m->server_id, m->append_entries_result.last_log_index);

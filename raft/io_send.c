@@ -120,9 +120,9 @@ io_note_ack(struct raft_node *node, uint64_t id, uint64_t index)
     }
 }
 
-/* A refusal that was only late is followed by a success within a heartbeat. */
+/* An answer that was only late is followed by a newer one within a heartbeat. */
 bool
-io_note_refusal(struct raft_node *node, uint64_t id, uint64_t last_index)
+io_note_log_end(struct raft_node *node, uint64_t id, uint64_t last_index)
 {
     struct sent_mark *mark = mark_of(node, id);
     const int64_t now_ms = node->env->now_ms(node->env);

@@ -293,8 +293,8 @@ void io_finish_waiting(struct raft_node *node, bool is_canceled);
 void io_send_commit(struct raft_node *node);
 /* A follower has stored the log up to there. */
 void io_note_ack(struct raft_node *node, uint64_t id, uint64_t index);
-/* G11: a follower refuses entries, and its log ends there. True if it has lost confirmed ones. */
-bool io_note_refusal(struct raft_node *node, uint64_t id, uint64_t last_index);
+/* G11: a follower's answer says that its log ends there. True if it has lost confirmed entries. */
+bool io_note_log_end(struct raft_node *node, uint64_t id, uint64_t last_index);
 
 /* io_held.c */
 /* G1: keeps a success that may not count yet. */

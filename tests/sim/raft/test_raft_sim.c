@@ -308,11 +308,62 @@ members_agree_whatever_network_and_disks_do(void **unused)
     assert_true(totals.acknowledged > 0);
 }
 
+static void
+propose_and_wait(struct sim *sim, int i)
+{
+    const uint64_t before = sim->last_entry;
+
+    sim->is_quiet = false;
+    sim_propose(sim, i);
+    sim->is_quiet = true;
+    (void)sim_run(sim, sim->now + 100, NULL);
+    assert_true(sim->last_entry > before);
+}
+
+/* Depending on what the leader has sent meanwhile, the follower refuses entries for ever, or
+ * confirms the end of its old log for ever. */
+static void
+a_follower_whose_disk_was_put_back_catches_up(void **unused)
+{
+    (void)unused;
+    for (unsigned seed = 1; seed <= 40; seed++) {
+        struct sim *sim = sim_new(seed, 3);
+
+        set_fair_weather(sim);
+        sim->is_quiet = true;
+        sim->snapshot_threshold = sim->snapshot_trailing = 1000;
+        for (int i = 0; i < 3; i++) {
+            sim_start(sim, i);
+        }
+        sim_found(sim);
+        assert_true(sim_run(sim, sim->now + 30000, sim_is_settled));
+        const int leader = sim_leader(sim);
+        struct sim_node *n = &sim->nodes[(leader + 1) % 3];
+        struct fs_mem *old = fs_mem_copy(n->disk, seed);
+
+        for (int i = 0; i < 5; i++) {
+            propose_and_wait(sim, leader);
+        }
+        assert_true(sim_run(sim, sim->now + 30000, sim_is_settled));
+        sim_crash(sim, n->self, false);
+        fs_mem_free(n->disk);
+        n->disk = old;
+        for (unsigned i = 0; i < seed % 4; i++) {
+            (void)sim_run(sim, sim->now + seed * 100LL, NULL);
+            propose_and_wait(sim, leader);
+        }
+        sim_start(sim, n->self);
+        assert_true(sim_run(sim, sim->now + 30000, sim_is_settled));
+        sim_free(sim);
+    }
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(members_agree_whatever_network_and_disks_do),
+        cmocka_unit_test(a_follower_whose_disk_was_put_back_catches_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
