@@ -428,30 +428,6 @@ begin(struct core *core, struct effect_list *fx, uint8_t rung, const char *prima
     }
 }
 
-void
-rebuild_step(
-    struct core *core, struct effect_list *fx, uint8_t rung, const char *primary, const char *why)
-{
-    const bool is_empty = core->pg.data == PG_DATA_EMPTY; /* there is nothing to lose */
-
-    REQUIRE((!core_is_holder(core) || core_is_standby_leader(core)) &&
-                core->pg.run == PG_RUN_STOPPED,
-            "INV-7: a rebuild is for the stopped data of a standby");
-    if (primary == NULL || !rebuild_sees_primary(core)) {
-        core_explain(core, fx, RULE_NO_SOURCE, "a primary", why);
-    } else if (lacks_sound_source(core, rung)) {
-        core_explain(core, fx, RULE_NO_SOURCE, "a sound primary", why);
-    } else if (rung == REBUILD_COPY && waits_for_source(core, primary)) {
-        core_explain(core, fx, RULE_NO_SOURCE, "a standby (HA_CLONE_FROM)", why);
-    } else if (!survey_allows(core, fx, rung == REBUILD_COPY ? source(core, primary) : primary)) {
-        if (survey_has_refused(core)) {
-            survey_explain_obstacle(core, fx);
-        }
-    } else if (is_empty || rebuild_ask(core, fx, rung, why)) {
-        begin(core, fx, rung, primary, why);
-    }
-}
-
 /* How long until the next try. A refusal lasts until somebody acts, so its pause grows too, but
  * slowly: whoever acts soon does not wait long. */
 static int64_t
@@ -469,6 +445,43 @@ pause_ms(const struct core *core, bool is_refused)
         return (int64_t)PAUSE_MS << (doublings < PAUSES_MAX ? doublings : PAUSES_MAX);
     }
     return is_fit && !core->durable.must_copy ? (int64_t)PAUSE_MS << n : PAUSE_MS;
+}
+
+/* A copy of damaged data must not replace sound ones, so only a rewind can bring this member back.
+ * Without the member, no sound one may ever take over. */
+static void
+rewind_again_later(struct core *core)
+{
+    if (core->rebuild.is_rewind_over) {
+        core->rebuild.is_rewind_over = false;
+        core->rebuild.after = mono_add(core->now, pause_ms(core, true));
+        core->rebuild.failures++;
+    }
+}
+
+void
+rebuild_step(
+    struct core *core, struct effect_list *fx, uint8_t rung, const char *primary, const char *why)
+{
+    const bool is_empty = core->pg.data == PG_DATA_EMPTY; /* there is nothing to lose */
+
+    REQUIRE((!core_is_holder(core) || core_is_standby_leader(core)) &&
+                core->pg.run == PG_RUN_STOPPED,
+            "INV-7: a rebuild is for the stopped data of a standby");
+    if (primary == NULL || !rebuild_sees_primary(core)) {
+        core_explain(core, fx, RULE_NO_SOURCE, "a primary", why);
+    } else if (lacks_sound_source(core, rung)) {
+        core_explain(core, fx, RULE_NO_SOURCE, "a sound primary", why);
+        rewind_again_later(core);
+    } else if (rung == REBUILD_COPY && waits_for_source(core, primary)) {
+        core_explain(core, fx, RULE_NO_SOURCE, "a standby (HA_CLONE_FROM)", why);
+    } else if (!survey_allows(core, fx, rung == REBUILD_COPY ? source(core, primary) : primary)) {
+        if (survey_has_refused(core)) {
+            survey_explain_obstacle(core, fx);
+        }
+    } else if (is_empty || rebuild_ask(core, fx, rung, why)) {
+        begin(core, fx, rung, primary, why);
+    }
 }
 
 void

@@ -209,6 +209,37 @@ a_rewind_waits_while_a_sound_standby_can_take_over(void **state)
     assert_int_equal(lab.violations, 0);
 }
 
+/* A copy of the damaged primary must not replace its data, so a rewind is its only way back. */
+static void
+a_sound_member_tries_its_rewind_again(void **state)
+{
+    (void)state;
+    lab_init(&lab, 3, 1, FAILOVER_AUTO);
+    for (unsigned i = 0; i < 3; i++) {
+        lab.nodes[i].pg.scrub.hangs = true;
+        lab_power_on(&lab, i);
+    }
+    assert_true(lab_run_until_healthy(&lab, 0, 20000));
+    lab.nodes[1].pg.has_bad_page = true;
+    lab_run(&lab, 5000);
+    lab_power_off(&lab, 0);
+    assert_settled(1, 2);
+
+    lab.nodes[0].pg.lsn += 0x1000;
+    lab.nodes[0].ails[AIL_COPIES_FAIL] = true;
+    lab_power_on(&lab, 0);
+    for (unsigned ms = 0; ms < 20000 && lab.nodes[0].pg.op != PG_OP_REWIND; ms += 10) {
+        lab_run(&lab, 10);
+    }
+    assert_int_equal(lab.nodes[0].pg.op, PG_OP_REWIND);
+    for (unsigned ms = 0; ms < 20000 && lab.nodes[0].pg.op == PG_OP_REWIND; ms += 10) {
+        lab_run(&lab, 10);
+    }
+    assert_int_equal(lab.nodes[0].pg.data, PG_DATA_PRIMARY);
+    lab.nodes[0].ails[AIL_COPIES_FAIL] = false;
+    assert_settled(0, 3);
+}
+
 int
 main(void)
 {
@@ -220,6 +251,7 @@ main(void)
         cmocka_unit_test(the_declared_primary_gets_its_role_only_when_it_is_sound),
         cmocka_unit_test(an_operator_can_insist_on_a_damaged_primary),
         cmocka_unit_test(a_copy_comes_from_a_sound_member),
+        cmocka_unit_test(a_sound_member_tries_its_rewind_again),
         cmocka_unit_test(a_damaged_primary_is_copied_only_by_an_empty_member),
         cmocka_unit_test(a_standby_whose_copy_is_due_serves_on_until_its_source_is_sound),
         cmocka_unit_test(a_rewind_waits_while_a_sound_standby_can_take_over),
