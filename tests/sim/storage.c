@@ -54,6 +54,13 @@ let_pass(struct sim *sim, int64_t us)
     }
 }
 
+/* Time stands still after a violation. */
+static bool
+has_time(const struct sim *sim, int64_t end)
+{
+    return sim->now < end && !sim->is_broken;
+}
+
 static bool
 has(const struct sim_node *n, unsigned commit)
 {
@@ -88,7 +95,7 @@ take_snapshot(struct sim_node *n)
     if (is_cold) {
         n->is_gone = true;
         faults_stop_softly(n);
-        for (const int64_t end = sim->now + 60 * SECOND; n->is_on && sim->now < end;) {
+        for (const int64_t end = sim->now + 60 * SECOND; n->is_on && has_time(sim, end);) {
             let_pass(sim, STEP_US);
         }
     }
@@ -96,7 +103,7 @@ take_snapshot(struct sim_node *n)
     ledger.old_data = n->pg;
     ledger.old_disk = fs_mem_copy(n->disk, sim_random(sim));
     (void)lasting_bring_back(sim);
-    for (const int64_t end = sim->now + 60 * SECOND; !faults_is_whole(sim) && sim->now < end;) {
+    for (const int64_t end = sim->now + 60 * SECOND; !faults_is_whole(sim) && has_time(sim, end);) {
         let_pass(sim, STEP_US);
     }
 }

@@ -86,7 +86,8 @@ oracle_on_view(struct sim_node *n, const struct raft_view *view)
     struct sim *sim = n->sim;
     const uint64_t id = n->core.durable.id;
 
-    if (view->role != RAFT_ROLE_LEADER || is_left_out(n)) {
+    /* A leader that begins again has dropped the id under which it leads. */
+    if (view->role != RAFT_ROLE_LEADER || is_left_out(n) || n->core.is_forgetting) {
         return;
     }
     REQUIRE(view->term < SIM_TERMS_MAX, "the table of terms is large enough");
