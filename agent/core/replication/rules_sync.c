@@ -285,12 +285,15 @@ is_settled(const struct core *core)
     return core->state.sync_epoch > core->sync.asked_epoch;
 }
 
+/* A counter of this start proves nothing alone: after a snapshot of the machine was put back, the
+ * log has entries of a lost run with the same number. */
 bool
 sync_has_spoken(const struct core *core)
 {
     const struct member *self = core_self(core);
+    const uint64_t taken = core->proposer.taken_counter;
 
-    return self != NULL &&
+    return self != NULL && taken != 0 && (int64_t)(self->last_counter - taken) >= 0 &&
            (self->last_counter - core->proposer.counters_ahead) >> 32 == core->durable.boots;
 }
 

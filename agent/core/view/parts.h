@@ -490,6 +490,7 @@ struct proposer {
     struct mono after;       /* a short pause after one that failed */
     uint64_t token;          /* of the request behind it, 0 = none */
     uint64_t counters_ahead; /* of core->seq: see proposer.c */
+    uint64_t taken_counter;  /* of the first proposal of this run that the log took; 0 = none */
     struct refusal refused[COMMAND_TYPE_COUNT];
     struct {
         bool is_set;

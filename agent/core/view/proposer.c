@@ -30,6 +30,7 @@ next_counter(struct core *core)
     if (self != NULL &&
         (int64_t)(self->last_counter - (next + core->proposer.counters_ahead)) >= 0) {
         core->proposer.counters_ahead = self->last_counter - (core->durable.boots << 32) + 1;
+        core->proposer.taken_counter = 0;
     }
     return next + core->proposer.counters_ahead;
 }
@@ -159,6 +160,9 @@ proposer_on_done(struct core *core, struct effect_list *fx, uint64_t counter, in
     }
     core->proposer.is_busy = false;
     note_answer(core, rc);
+    if (rc == HA_OK && core->proposer.taken_counter == 0) {
+        core->proposer.taken_counter = counter;
+    }
     /* A follower's own log may be a moment behind the answer; a failure deserves a longer pause. */
     core->proposer.after = mono_add(core->now, rc == HA_OK ? 20 : 100);
     if (core->proposer.token != 0) {

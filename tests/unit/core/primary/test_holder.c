@@ -18,6 +18,7 @@
 #include "agent/core/primary/rules_holder.h"
 #include "agent/core/switchover/rules_stop.h"
 #include "agent/core/view/effects.h"
+#include "agent/core/view/proposer.h"
 #include "agent/core/view/server.h"
 #include "agent/core/view/view.h"
 #include "base/err.h"
@@ -58,6 +59,20 @@ starts(void)
     return false;
 }
 
+static void
+log_takes_proposal(void)
+{
+    core.state.members[N1].last_counter = core.proposer.command.counter;
+    proposer_on_done(&core, &fx, core.proposer.command.counter, HA_OK);
+}
+
+static void
+begin_spoken(void)
+{
+    begin();
+    core.proposer.taken_counter = core.state.members[N1].last_counter = ++core.seq;
+}
+
 /* Its memory, and its environment, may be of a time when commits waited for nobody. */
 static void
 it_starts_when_the_log_has_answered_it(void **state)
@@ -67,10 +82,28 @@ it_starts_when_the_log_has_answered_it(void **state)
     assert_false(starts());
     assert_true(core.proposer.is_busy && core.proposer.command.type == COMMAND_REGISTER);
     assert_int_equal(core.rule, 319);
-    core.proposer.is_busy = false;
-    core.state.members[N1].last_counter = 5ULL << 32 | 1;
+    log_takes_proposal();
     assert_true(starts());
     assert_int_equal(core.rule, 321);
+}
+
+/* A machine that was put back to a snapshot counts the same start twice. */
+static void
+an_entry_of_a_lost_run_is_no_answer(void **state)
+{
+    (void)state;
+    begin();
+    core.state.members[N1].last_counter = 5ULL << 32 | 1;
+    assert_false(starts());
+    proposer_on_done(&core, &fx, core.proposer.command.counter, HA_EREFUSED);
+    assert_false(starts());
+    core.now = mono_add(core.now, 1000);
+    core.state.members[N1].last_counter = 5ULL << 32 | 700;
+    assert_false(starts());
+    proposer_on_done(&core, &fx, core.proposer.command.counter, HA_OK);
+    assert_false(starts()); /* the leader has the entry, and this member has not applied it */
+    core.state.members[N1].last_counter = core.proposer.command.counter;
+    assert_true(starts());
 }
 
 /* A state directory of earlier, or somebody who spoke in its name: it would be refused for ever. */
@@ -89,7 +122,7 @@ it_goes_on_behind_counters_that_it_has_not_used(void **state)
         assert_false(starts());
         assert_int_equal(apply_command(&core.state, &core.proposer.command), HA_OK);
         assert_int_equal(self->last_counter, core.proposer.command.counter);
-        core.proposer.is_busy = false;
+        log_takes_proposal();
         assert_true(starts());
     }
 }
@@ -105,8 +138,7 @@ a_memory_of_before_the_opening_is_no_leave(void **state)
     core.state.opened_reign = 0;
     assert_false(starts());
     assert_int_equal(core.rule, 319);
-    core.proposer.is_busy = false;
-    core.state.members[N1].last_counter = 5ULL << 32 | 1;
+    log_takes_proposal();
     assert_true(starts());
 }
 
@@ -204,8 +236,7 @@ begin_unopened(uint64_t set, uint8_t count)
 {
     struct state *s = &core.state;
 
-    begin();
-    s->members[N1].last_counter = 5ULL << 32 | 1;
+    begin_spoken();
     s->reign++;
     s->is_opened = false;
     s->sync_set = set;
@@ -256,9 +287,8 @@ a_server_that_cannot_start_gives_way_to_the_declared_one(void **state)
 
     (void)state;
     for (size_t i = 0; i < HA_COUNT_OF(ROWS); i++) {
-        begin();
+        begin_spoken();
         core.state.declaration.failover = FAILOVER_DECLARED;
-        core.state.members[N1].last_counter = 5ULL << 32 | 1;
         core.pg.data = ROWS[i].data;
         core.server.start_failures = 3;
         SCENE_TEXT(core.state.declaration.primary, ROWS[i].declared);
@@ -288,6 +318,7 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_starts_when_the_log_has_answered_it),
+        cmocka_unit_test(an_entry_of_a_lost_run_is_no_answer),
         cmocka_unit_test(it_goes_on_behind_counters_that_it_has_not_used),
         cmocka_unit_test(a_memory_of_before_the_opening_is_no_leave),
         cmocka_unit_test(after_a_kill_the_lease_page_is_live_again),
