@@ -201,9 +201,28 @@ explain_nobody_fit(struct core *core, struct effect_list *fx)
     }
 }
 
-void
-governor_go_back(struct core *core, struct effect_list *fx, const struct candidate *list, size_t n)
+/* A member that is heard but hears nobody never learns of the election, and so counts as absent. */
+static const struct candidate *
+without_the_deaf(const struct core *core,
+                 const struct candidate *all,
+                 size_t n,
+                 struct candidate out[HA_MEMBER_SLOTS])
 {
+    for (size_t i = 0; i < n; i++) {
+        out[i] = all[i];
+        if (all[i].is_fresh && all[i].status->raft_leader != core->raft.leader &&
+            all[i].status->uptime_ms >= PATIENCE_MS) {
+            out[i].is_fresh = out[i].is_behind = false;
+        }
+    }
+    return out;
+}
+
+void
+governor_go_back(struct core *core, struct effect_list *fx, const struct candidate *all, size_t n)
+{
+    struct candidate room[HA_MEMBER_SLOTS];
+    const struct candidate *list = without_the_deaf(core, all, n, room);
     const struct candidate *newest = newest_data(core, list, n);
     const uint32_t timeline =
         newest == NULL ? 0 : rejoin_timeline(&core->state, &newest->status->pg);

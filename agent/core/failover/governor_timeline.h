@@ -10,6 +10,6 @@
 /* None of the `n` candidates is fit, and the standbys were asked to freeze. Goes back to an older
  * timeline where the policy allows that, or says what an operator can do. */
 void
-governor_go_back(struct core *core, struct effect_list *fx, const struct candidate *list, size_t n);
+governor_go_back(struct core *core, struct effect_list *fx, const struct candidate *all, size_t n);
 
 #endif

@@ -114,6 +114,26 @@ declared_goes_back_by_a_declaration(void **state)
     end(2);
 }
 
+/* The primary's agent still reports its newest timeline, and gets no message any more. */
+static void
+a_primary_that_hears_nobody_is_not_waited_for(void **state)
+{
+    (void)state;
+    for (unsigned is_quorum = 0; is_quorum < 2; is_quorum++) {
+        begin(FAILOVER_AUTO, is_quorum ? SYNC_QUORUM : SYNC_OFF);
+        lab.sim->cut[0][1] = lab.sim->cut[2][1] = 1;
+        lab.nodes[0].is_stream_cut = lab.nodes[2].is_stream_cut = false;
+        lab_run(&lab, 20000);
+        if (!is_quorum) {
+            assert_int_equal(governor_rule(), RULE_ONLY_OTHER_TIMELINE);
+            assert_int_equal(accept_at(0, true), HA_OK);
+        }
+        assert_int_equal(lab_primary(&lab), 0);
+        lab.sim->cut[0][1] = lab.sim->cut[2][1] = 0;
+        end(0);
+    }
+}
+
 static void
 a_forced_survivor_goes_back(void **state)
 {
@@ -198,6 +218,7 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(auto_goes_back_by_itself),
         cmocka_unit_test(declared_goes_back_by_a_declaration),
+        cmocka_unit_test(a_primary_that_hears_nobody_is_not_waited_for),
         cmocka_unit_test(a_forced_survivor_goes_back),
         cmocka_unit_test(only_an_operator_gives_up_synchronous_commits),
         cmocka_unit_test(the_only_copy_is_taken_back),
