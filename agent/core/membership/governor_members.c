@@ -173,6 +173,15 @@ has_voice(const struct core *core, uint64_t id)
     return id == core->durable.id || (is_here(core, id) && p->status.raft_applied != 0);
 }
 
+/* A machine that died just before the declaration still counts as here for a moment. */
+static bool
+knows_declaration(const struct core *core, uint64_t id)
+{
+    const struct peer_view *p = core_peer(core, id);
+
+    return id == core->durable.id || (p != NULL && p->status.generation >= core->state.generation);
+}
+
 /* Of those that stay when `id` goes; else they could decide nothing, and take nobody in. */
 static bool
 is_majority_here_without(const struct core *core, uint64_t id)
@@ -185,7 +194,7 @@ is_majority_here_without(const struct core *core, uint64_t id)
 
         if (member_votes(m) && m->id != id) {
             n++;
-            n_here += has_voice(core, m->id);
+            n_here += has_voice(core, m->id) && knows_declaration(core, m->id);
         }
     }
     return n_here > n / 2;

@@ -201,16 +201,18 @@ is_stuck_with_more(const struct core *core, const struct candidate *c, const str
 }
 
 /* It has followed a successor whose timeline was never recorded, so it can send nothing. What it
- * has before that fork is the cluster's all the same. */
+ * has before that fork is the cluster's all the same, also when a restart has left it stopped. */
 static bool
 is_astray_with_more(const struct core *core, const struct candidate *c, const struct candidate *to)
 {
     const struct state *s = &core->state;
     const struct pg_facts *pg = &c->status->pg;
+    const bool is_standby =
+        pg->run == PG_RUN_UP ? pg->is_in_recovery : pg->data == PG_DATA_STANDBY && !pg->was_primary;
 
-    return pg->run == PG_RUN_UP && pg->is_in_recovery && pg->sysid == s->sysid &&
-           pg->timeline > s->timeline && pg->timeline_before == s->timeline &&
-           c->member->id != s->holder && pg->fork_lsn > governor_mile_lsn(core, to);
+    return is_standby && rejoin_timeline(s, pg) > s->timeline &&
+           pg->timeline_before == s->timeline && c->member->id != s->holder &&
+           pg->fork_lsn > governor_mile_lsn(core, to);
 }
 
 /* A writer that has lost WAL and does not start has nothing more to show. */

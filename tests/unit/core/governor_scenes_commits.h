@@ -80,6 +80,27 @@ lost_and_n3_does_not_start(struct core *core)
     status_of(core, N3)->pg.min_recovery_lsn = status_of(core, N2)->pg.lsn + 1;
 }
 
+/* It has followed a successor whose timeline was never recorded. */
+static inline void
+lost_and_n3_is_astray(struct core *core)
+{
+    struct pg_facts *pg = &status_of(core, N3)->pg;
+
+    lost(core);
+    pg->timeline_before = core->state.timeline;
+    pg->control_timeline = pg->timeline = core->state.timeline + 1;
+    pg->fork_lsn = status_of(core, N2)->pg.lsn + 1;
+}
+
+static inline void
+lost_and_n3_is_astray_and_restarted(struct core *core)
+{
+    lost_and_n3_is_astray(core);
+    status_of(core, N3)->pg.run = PG_RUN_STOPPED;
+    status_of(core, N3)->pg.timeline = 0;
+    status_of(core, N3)->rule = RULE_NO_SOURCE;
+}
+
 static inline void
 lost_after_it_committed_alone(struct core *core)
 {

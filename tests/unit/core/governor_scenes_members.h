@@ -107,6 +107,13 @@ w_is_no_longer_declared(struct core *core)
     core->state.declaration.n_members--; /* the last one */
 }
 
+static inline void
+w_is_no_longer_declared_since_a_moment(struct core *core)
+{
+    w_is_no_longer_declared(core);
+    core->state.acted_generation = ++core->state.generation;
+}
+
 /* ---- a database that is to be removed ---- */
 
 static inline void

@@ -133,6 +133,8 @@ static const struct row ROWS[] = {
     {"lost, and less was agreed to", lost_and_less_was_agreed_to, 251, 0, 0, "16777217 bytes now; the consent was for 100"},
     {"lost, and nobody knows how far it was", lost_without_a_position, 245, 0, 0, "10.0.0.2 lags by an unknown"},
     {"lost, another is starting", lost_and_n3_is_starting, 243, 0, 0, "10.0.0.3 may have more"},
+    {"lost, another has more and is astray", lost_and_n3_is_astray, 244, 0, 0, "10.0.0.3 has more WAL"},
+    {"lost, the one astray was restarted", lost_and_n3_is_astray_and_restarted, 244, 0, 0, "10.0.0.3 has more WAL"},
     {"lost, another has more and does not start", lost_and_n3_does_not_start, 244, 0, 0, "10.0.0.3 has more WAL"},
     {"lost after it committed alone", lost_after_it_committed_alone, 246, 0, 0, "no synchronous standby"},
     {"lost, any lag is allowed", lost_and_any_lag_is_allowed, 250, COMMAND_APPOINT, N2, ""},
@@ -173,6 +175,7 @@ static const struct row ROWS[] = {
 
     {"a declared one that asks joins", n4_is_declared_and_asks, 263, COMMAND_MEMBER_ADD, 0, "the member 10.0.0.4"},
     {"a declared one that is away does not", n4_is_declared_and_away, 200, 0, 0, ""},
+    {"nobody is removed on a word from before the declaration", w_is_no_longer_declared_since_a_moment, 200, 0, 0, ""},
     {"one that is not declared is removed", w_is_no_longer_declared, 264, COMMAND_MEMBER_REMOVE, W, "the member 10.0.0.9"},
 
     {"to be removed: another fetches what it has", lost_and_best_is_to_go, 232, 0, 0, "10.0.0.3 fetches the newest WAL from 10.0.0.2"},
