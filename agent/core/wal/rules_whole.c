@@ -117,8 +117,10 @@ why_short(const struct core *core, const struct others *o, struct own_wal own)
     if (o->has_more) {
         return "a standby has more";
     }
+    /* Of a reign that is not opened here, the others have heard positions on a later timeline. */
     if (lies_beyond(own, core->state.position.written_lsn) ||
-        lies_beyond(own, max_lag_heard_lsn(core, core->durable.unasked))) {
+        (core->state.is_opened &&
+         lies_beyond(own, max_lag_heard_lsn(core, core->durable.unasked)))) {
         return "it had reported more";
     }
     return core->mile.offer.end_lsn > own.end_lsn ? "a record is damaged" : NULL;

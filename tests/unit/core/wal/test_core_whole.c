@@ -238,6 +238,23 @@ of_two_members_the_primary_waits_for_a_standby_that_boots_later(void **unused)
     run_until_served(last);
 }
 
+/* The agent ends at once when its successor serves, and so does not remember that timeline. */
+static void
+the_wal_of_a_successor_is_not_missed(void **unused)
+{
+    (void)unused;
+    begin(5, FAILOVER_AUTO, SYNC_OFF);
+    lab.nodes[0].core.config.on_stop = ON_STOP_HANDOVER;
+    lab_stop(&lab, 0);
+    lab_run(&lab, 5000);
+    assert_false(lab.nodes[0].is_on);
+    lab.sim->cut[lab_leader(&lab)][0] = 1;
+    lab_power_on(&lab, 0);
+    lab_run(&lab, 900);
+    assert_false(lab.nodes[0].core.state.is_opened);
+    assert_int_equal(lab.nodes[0].core.whole.lacking_reign, 0);
+}
+
 static int
 tear_down(void **unused)
 {
@@ -263,6 +280,7 @@ main(void)
         TEST(a_primary_that_has_lost_wal_does_not_answer_for_an_absent_member),
         TEST(a_standby_that_has_lost_wal_does_not_answer_for_the_primary),
         TEST(of_two_members_the_primary_waits_for_a_standby_that_boots_later),
+        TEST(the_wal_of_a_successor_is_not_missed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
