@@ -60,6 +60,18 @@ ledger_free(struct ledger *ledger)
     free(ledger);
 }
 
+/* Whoever gives up a primary that nobody hears gives up what it does until its lease ends. */
+static void
+extend_consents(struct ledger *ledger)
+{
+    if (ledger->n == 0 || !ledger->entries[ledger->n - 1].commit.is_unheard) {
+        return;
+    }
+    for (size_t i = 0; i <= LEDGER_ANY_MEMBER; i++) {
+        ledger->consents[i].n_commits += ledger->consents[i].n_commits == ledger->n;
+    }
+}
+
 void
 ledger_acknowledged(struct ledger *ledger, const struct ledger_commit *commit)
 {
@@ -73,6 +85,9 @@ ledger_acknowledged(struct ledger *ledger, const struct ledger_commit *commit)
     if (!commit->is_calm || ledger->n == ledger->n_earlier ||
         commit->at - ledger->entries[ledger->n - 1].commit.at > GAP_US) {
         ledger->calm_since = commit->at;
+    }
+    if (commit->is_unheard) {
+        extend_consents(ledger);
     }
     ledger->entries[ledger->n++] = (struct entry){.commit = *commit};
     while (commit->at - ledger->calm_since >= NEWS_US &&

@@ -22,8 +22,9 @@ struct ledger_commit {
     int64_t at;
     unsigned member;
     uint64_t lsn;
-    uint64_t row; /* by which the caller finds it again */
-    bool is_calm; /* no fault kept the agents from telling each other of it */
+    uint64_t row;    /* by which the caller finds it again */
+    bool is_calm;    /* no fault kept the agents from telling each other of it */
+    bool is_unheard; /* no other member could hear its primary */
     /* The settings of that moment. */
     bool is_auto;
     bool is_synchronous;

@@ -109,6 +109,17 @@ on_promoted(struct sim_node *n)
     seen.appointed.node = seen.failed.node = NULL;
 }
 
+static bool
+is_unheard(const struct sim_node *n)
+{
+    for (unsigned k = 0; k < n->sim->n; k++) {
+        if (k != n->self && n->sim->nodes[k].is_on && sim_reaches_agent(n->sim, n->self, k)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* While a setting is on its way to the primary, either value may count. */
 static void
 on_ack(struct sim_node *n, uint64_t lsn)
@@ -122,6 +133,7 @@ on_ack(struct sim_node *n, uint64_t lsn)
         .lsn = lsn,
         .row = (uint64_t)n->pg.branch,
         .is_calm = is_calm(n->sim),
+        .is_unheard = is_unheard(n),
         .is_auto = own->failover == FAILOVER_AUTO || seen.shown.failover == FAILOVER_AUTO,
         .is_synchronous = own->sync != SYNC_OFF && seen.is_synchronous,
         .max_lag = is_own_wider ? own->max_lag : seen.shown.max_lag,

@@ -121,6 +121,7 @@ static void
 deal(struct sim_node *n, enum blow blow)
 {
     struct sim *sim = n->sim;
+    const uint64_t end_lsn = n->pg.lsn;
     const uint64_t room = n->pg.lsn - sim->branches[n->pg.branch].fork;
     const uint64_t drawn = 0x100U * (1 + sim_below(sim, sim_below(sim, 2) == 0 ? 4 : 100));
     const uint64_t bytes = drawn < room ? drawn : room;
@@ -141,6 +142,8 @@ deal(struct sim_node *n, enum blow blow)
         n->pg.bad_wal_lsn = n->pg.lsn - bytes;
     } else if (blow == BLOW_BY_HAND && n->pg.data == PG_DATA_PRIMARY) {
         postgres_run_by_hand(n, 0x1000U << sim_below(sim, 8));
+        /* WAL beyond every copy may get on record before it is compared, and is then a loss. */
+        ledger.has_whole_copy &= n->pg.lsn <= end_lsn || sim->declaration.failover == FAILOVER_AUTO;
     }
     n->pg.has_bad_page = blow == BLOW_BAD_DATA_PAGE;
 }
