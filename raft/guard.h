@@ -36,7 +36,7 @@
  * G10 (no vote) A server without a vote answers a candidate like any other, once it has lost its
  *               leader. It may have missed the entry that gave it a vote; the core refuses, and
  *               then no majority of that entry's voters may ever come together.
- * G11 (leader)  A follower whose answers keep lacking entries which it has confirmed was put back to
+ * G11 (leader)  A follower whose answers keep lacking entries that it has confirmed was put back to
  *               an earlier copy of its disk. The core takes those answers for late ones, and never
  *               sends the entries again. So the leader ends its term: the next one probes anew.
  *

@@ -199,6 +199,7 @@ one_of_nine_is_replaced_by_another_address(void **state)
         core_peer_at(&core, m->address)->heard_at = core.now;
         core_peer_at(&core, m->address)->status.id = m->id;
         core_peer_at(&core, m->address)->status.raft_applied = 1;
+        core_peer_at(&core, m->address)->status.generation = core.state.generation;
     }
     undeclare(&core, N3);
     declare_new();
