@@ -63,7 +63,9 @@ foreach name, deps : fuzz_targets
   exe = executable('replay_' + name, sources, 'replay.c',
     dependencies: deps, link_with: fuzz_lib, include_directories: root_inc)
   corpus = meson.current_source_dir() / 'corpus' / name + '.txt'
-  test('fuzz_' + name, exe, args: [corpus], suite: 'fuzz', timeout: 120)
+  # Filling the megabytes of a Raft node for each input would take three quarters of the time.
+  test('fuzz_' + name, exe, args: [corpus], suite: 'fuzz', timeout: 120,
+    env: name == 'raft_disk' ? ['MALLOC_PERTURB_=0'] : [])
   if can_fuzz
     executable('fuzz_' + name, sources, 'mutate.c', dependencies: deps,
       link_with: fuzz_lib, include_directories: root_inc, link_args: ['-fsanitize=fuzzer'])
