@@ -60,11 +60,17 @@ ledger_free(struct ledger *ledger)
     free(ledger);
 }
 
-/* Whoever gives up a primary that nobody hears gives up what it does until its lease ends. */
+/* Whoever gives up a primary that nobody hears gives up what it does until its lease ends. Nor does
+ * the primary's return call back an appointment that is on its way into the log. */
 static void
-extend_consents(struct ledger *ledger)
+extend_consents(struct ledger *ledger, const struct ledger_commit *next)
 {
-    if (ledger->n == 0 || !ledger->entries[ledger->n - 1].commit.is_unheard) {
+    if (ledger->n == 0) {
+        return;
+    }
+    const bool stays_unheard = next->is_unheard && ledger->entries[ledger->n - 1].commit.is_unheard;
+
+    if (!stays_unheard && !next->is_overtaken) {
         return;
     }
     for (size_t i = 0; i <= LEDGER_ANY_MEMBER; i++) {
@@ -86,9 +92,7 @@ ledger_acknowledged(struct ledger *ledger, const struct ledger_commit *commit)
         commit->at - ledger->entries[ledger->n - 1].commit.at > GAP_US) {
         ledger->calm_since = commit->at;
     }
-    if (commit->is_unheard) {
-        extend_consents(ledger);
-    }
+    extend_consents(ledger, commit);
     ledger->entries[ledger->n++] = (struct entry){.commit = *commit};
     while (commit->at - ledger->calm_since >= NEWS_US &&
            commit->at - ledger->entries[ledger->n_settled].commit.at >= NEWS_US) {

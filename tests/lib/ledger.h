@@ -22,9 +22,10 @@ struct ledger_commit {
     int64_t at;
     unsigned member;
     uint64_t lsn;
-    uint64_t row;    /* by which the caller finds it again */
-    bool is_calm;    /* no fault kept the agents from telling each other of it */
-    bool is_unheard; /* no other member could hear its primary */
+    uint64_t row;      /* by which the caller finds it again */
+    bool is_calm;      /* no fault kept the agents from telling each other of it */
+    bool is_unheard;   /* no other member could hear its primary */
+    bool is_overtaken; /* its primary's successor was being appointed already */
     /* The settings of that moment. */
     bool is_auto;
     bool is_synchronous;

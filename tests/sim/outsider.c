@@ -120,6 +120,19 @@ is_unheard(const struct sim_node *n)
     return true;
 }
 
+static bool
+is_overtaken(const struct sim_node *n)
+{
+    for (const struct sim_node *m = n->sim->nodes; m < n->sim->nodes + n->sim->n; m++) {
+        if (m->core.state.reign > n->pg.page_reign ||
+            (m->is_on && m->core.proposer.is_busy &&
+             m->core.proposer.command.type == COMMAND_APPOINT)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* While a setting is on its way to the primary, either value may count. */
 static void
 on_ack(struct sim_node *n, uint64_t lsn)
@@ -134,6 +147,7 @@ on_ack(struct sim_node *n, uint64_t lsn)
         .row = (uint64_t)n->pg.branch,
         .is_calm = is_calm(n->sim),
         .is_unheard = is_unheard(n),
+        .is_overtaken = is_overtaken(n),
         .is_auto = own->failover == FAILOVER_AUTO || seen.shown.failover == FAILOVER_AUTO,
         .is_synchronous = own->sync != SYNC_OFF && seen.is_synchronous,
         .max_lag = is_own_wider ? own->max_lag : seen.shown.max_lag,
