@@ -176,14 +176,18 @@ def pgpools_reports_count_what_passes_by(_run, lab):
         g = gateway(lab, **env)
         with session_at(g) as worker, session_at(g, tls=False) as manager:
             worker.extended("CREATE TEMP TABLE mine (v int)")
-            before = report(manager, "pool_backend_stats")
-            for sql, (_, n) in counts.items():
-                worker.extended(*[sql] * n)
-            after = report(manager, "pool_backend_stats")
-            check(after[0] == before[0] and all(
-                int(after[1][f"{kind}_cnt"]) - int(before[1][f"{kind}_cnt"]) == n
-                for kind, n in counts.values()), f"{env}: {before} became {after}")
-            nodes = report(manager, '"pool_nodes" ; -- as a person may write it')
+            # The gateway's own probe counts too, every few seconds.
+            for _ in range(5):
+                before = report(manager, "pool_backend_stats")
+                for sql, (_, n) in counts.items():
+                    worker.extended(*[sql] * n)
+                nodes = report(manager, '"pool_nodes" ; -- as a person may write it')
+                after = report(manager, "pool_backend_stats")
+                is_exact = all(int(after[1][f"{kind}_cnt"]) - int(before[1][f"{kind}_cnt"]) == n
+                               for kind, n in counts.values())
+                if is_exact:
+                    break
+            check(is_exact and after[0] == before[0], f"{env}: {before} became {after}")
             check(nodes[1]["select_cnt"] == after[1]["select_cnt"], nodes)
     for port in PORT, READ_PORT:
         with session_at(g, port) as session:
