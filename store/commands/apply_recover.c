@@ -221,6 +221,7 @@ apply_accept(struct state *s, const struct command *c)
     const struct member *m = state_member(s, c->accept.member);
     const struct reign_row *row = last_shared(s, c);
     const uint32_t used = state_next_timeline(s);
+    const uint64_t fork_lsn = s->fork_lsn;
 
     if (!may_accept(s, c, row)) {
         return HA_EREFUSED;
@@ -239,6 +240,9 @@ apply_accept(struct state *s, const struct command *c)
     s->handover = 0;
     s->sync_epoch++;
     position_begin(s, 0);
+    if (s->is_never_alone && !c->accept.is_forced) {
+        s->position.appointed_lsn = fork_lsn; /* INV-9: commits may lie anywhere before it */
+    }
     consent_on_accept(s, c);
     if (c->accept.is_forced) {
         forget_sync(s);

@@ -160,10 +160,12 @@ struct reign_row {
 
 /* On the newest recorded timeline: see position.h. */
 struct position {
-    uint64_t written_lsn;   /* its WAL reaches at least so far; 0 = not known */
-    uint64_t required_lsn;  /* the next primary must have so much; 0 = HA_MAX_LAG alone decides */
-    uint64_t generation;    /* of the declaration when that was recorded */
-    uint64_t appointed_lsn; /* the newest reign is not opened with a fork before this */
+    uint64_t written_lsn;  /* its WAL reaches at least so far; 0 = not known */
+    uint64_t required_lsn; /* the next primary must have so much; 0 = HA_MAX_LAG alone decides */
+    uint64_t generation;   /* of the declaration when that was recorded */
+    /* The newest reign is not opened with a fork before this. After the governor has given up a
+     * timeline, it is where that timeline began. */
+    uint64_t appointed_lsn;
 };
 
 /* The cluster's role between two sites: see site.h. All zero where it has never followed. */

@@ -91,6 +91,23 @@ governor_needs_no_word(const struct core *core)
     return s->sync_count == 0 || sync_size(here) >= sync_heard_needed(s);
 }
 
+/* The primary before the holder has written all WAL up to the fork. Its server does not start on
+ * the newest timeline, so the log keeps the fork for the election after the way back. */
+static bool
+is_writer_before_here(const struct core *core,
+                      const struct candidate *list,
+                      size_t n,
+                      const struct pg_facts *behind)
+{
+    const struct state *s = &core->state;
+    const struct reign_row *row = state_timeline(s, behind->timeline);
+    const struct candidate *c = row == NULL ? NULL : candidate_find(list, n, row->holder);
+
+    return c != NULL && has_confirmed_nothing(core, c) && c->status->pg.data == PG_DATA_PRIMARY &&
+           c->status->pg.lineage == behind->lineage &&
+           lineage_extend(behind->lineage, behind->timeline, s->fork_lsn) == s->lineage;
+}
+
 /* The record may rely on a new holder alone, until a standby has caught up with it. If every commit
  * has waited for a standby and none has reached its timeline, it has acknowledged nothing. Then
  * what it was appointed with is enough. */
@@ -101,7 +118,7 @@ has_holder_acknowledged_nothing(const struct core *core,
                                 const struct candidate *most)
 {
     const struct state *s = &core->state;
-    unsigned n_unheard = 0;
+    unsigned n_unheard = sync_lost(s);
 
     for (const struct candidate *c = list; c < list + n; c++) {
         n_unheard += c->member->kind == MEMBER_DATABASE && c->member->id != s->holder &&
@@ -111,11 +128,12 @@ has_holder_acknowledged_nothing(const struct core *core,
     if (!s->is_never_alone || n_unheard > (state_is_accepting(s) ? 1U : 0U)) {
         return false;
     }
-    if (s->holder == 0) {
-        return state_is_accepting(s);
+    if (s->holder == 0 && !state_is_accepting(s)) {
+        return false;
     }
     if (s->is_opened) {
-        return most->is_behind && rejoin_shared_lsn(s, &most->status->pg) >= s->fork_lsn;
+        return most->is_behind && (rejoin_shared_lsn(s, &most->status->pg) >= s->fork_lsn ||
+                                   is_writer_before_here(core, list, n, &most->status->pg));
     }
     return most->status->pg.timeline == s->timeline && s->position.appointed_lsn != 0 &&
            most->status->pg.lsn >= s->position.appointed_lsn;

@@ -196,6 +196,9 @@ def a_successor_with_a_closed_port_gives_the_role_back(run):
     lab.hactl("tags", "set", "n2", "priority=100", check=True)
     writers = run.writers(lab, threads=2)
     shut(n2, "in", POSTGRES)
+    wait_for("n2 to be the first choice", lambda: all(
+        m.get("switchover_rank") == 1 for n in lab.nodes for m in n.status()["members"]
+        if m["address"] == n2.ip))
     n1.stop_agent()
     n1.start()
     n2.wait_logged("no standby gets its WAL", seconds=60)
@@ -203,6 +206,30 @@ def a_successor_with_a_closed_port_gives_the_role_back(run):
     mend(lab)
     wait_settled(lab)
     no_two_primaries_and_none_lost(writers, lab)
+
+
+@scenario
+def the_primary_before_brings_what_only_a_closed_port_has(run):
+    """The third member lacks a commit, and the old primary has WAL beyond its successor's fork."""
+    lab = run.cluster(failover="auto", env={"HA_SYNC": "quorum", "HA_SICK_MS": "3000"})
+    n1, n2, n3 = lab.nodes
+    wait_commits(lab, "held")
+    shut(n2, "in", POSTGRES)
+    lab.cut(n1, [n3])
+    n1.sql("CREATE TABLE t AS SELECT generate_series(1, 1000) AS i")
+    lab.cut(n1)
+    n1.sql("SET synchronous_commit = local; CREATE TABLE beyond ()", check=False)
+    n1.power_off()
+    wait_for("n2 to take over", lambda: n2.http("/primary")[0] == 200)
+    check(n3.sql("SELECT to_regclass('t')") == "", "the third member has got the commit")
+    lab.heal()
+    n1.start()
+    new = wait_for("a primary that its standbys reach",
+                   lambda: next((n for n in (n1, n3) if n.http("/primary")[0] == 200), None), 90)
+    new.sql("INSERT INTO t VALUES (0)")
+    check(new.sql("SELECT count(*) FROM t") == "1001", "rows are lost")
+    mend(lab)
+    wait_settled(lab)
 
 
 @scenario

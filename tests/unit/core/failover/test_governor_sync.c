@@ -115,6 +115,23 @@ a_reign_that_is_not_open_on_record_may_have_been_served(void **state)
     assert_true(is_sure(1U << B | 1U << C));
 }
 
+/* A and B are still on the timeline before that of C. A member that is gone since may have
+ * confirmed commits of C. */
+static void
+a_lost_member_of_the_set_may_have_followed_the_holder(void **state)
+{
+    struct state *s = &core.state;
+
+    (void)state;
+    begin();
+    appoint_unopened(C);
+    s->is_never_alone = true;
+    s->position.appointed_lsn = 100;
+    assert_true(is_sure(1U << A | 1U << B));
+    s->sync_lost = 1;
+    assert_false(is_sure(1U << A | 1U << B));
+}
+
 int
 main(void)
 {
@@ -122,6 +139,7 @@ main(void)
         cmocka_unit_test(all_but_one_less_than_the_count_of_the_set_is_enough),
         cmocka_unit_test(the_last_primary_has_all_that_it_acknowledged),
         cmocka_unit_test(a_reign_that_is_not_open_on_record_may_have_been_served),
+        cmocka_unit_test(a_lost_member_of_the_set_may_have_followed_the_holder),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
