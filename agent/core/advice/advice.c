@@ -177,6 +177,15 @@ is_only_heard(const struct facts *f, const struct candidate *c)
     return c->is_fresh && f->core->raft.is_ready && links_is_deaf(f->core, c->status);
 }
 
+/* `accept` refuses the holder and a member that has no leader. Tags refuse it too, but can be
+ * removed. */
+static bool
+can_accept(const struct facts *f, const struct candidate *c)
+{
+    return c != NULL && c->is_fresh && !is_only_heard(f, c) &&
+           !(f->is_holder_here && c->member->id == f->holder->id);
+}
+
 static void
 offer_accept(const struct facts *f, const char *lead, const struct candidate *to)
 {
@@ -184,11 +193,10 @@ offer_accept(const struct facts *f, const char *lead, const struct candidate *to
     const char *cut_off = NULL;
     size_t n = 0;
 
-    /* `accept` refuses a member whose tags keep it from taking over, or that has no leader. */
     for (const struct candidate *c = f->list; c < f->list + f->n; c++) {
         if (c->member->kind == MEMBER_DATABASE && is_only_heard(f, c)) {
             cut_off = c->member->address;
-        } else if (c->is_fresh && !c->status->is_nofailover &&
+        } else if (can_accept(f, c) && !c->status->is_nofailover &&
                    rejoin_timeline(&f->core->state, &c->status->pg) != 0) {
             willing[n++] = *c;
         }
@@ -201,7 +209,7 @@ offer_accept(const struct facts *f, const char *lead, const struct candidate *to
              f->out->n_steps == 0 ? "Repair" : ", and repair",
              cut_off);
     }
-    if (to == NULL || (to->is_fresh && to->status->is_nofailover) || is_only_heard(f, to)) {
+    if (!can_accept(f, to) || to->status->is_nofailover) {
         to = n != 0 ? candidate_first(f->core, willing, n, OCCASION_ANY_DATA)
                     : first_for(f, OCCASION_ANY_DATA);
     }
@@ -212,7 +220,7 @@ offer_accept(const struct facts *f, const char *lead, const struct candidate *to
              "%s the tags that keep %s from taking over (hactl tags), and ask again",
              f->out->n_steps == 0 ? "Remove" : "; or remove",
              to->member->address);
-    } else if (to != NULL && !is_only_heard(f, to)) {
+    } else if (can_accept(f, to)) {
         type(f, lead, ACTION_ACCEPT, to->member->address);
     }
 }
@@ -718,6 +726,17 @@ find_rule(const struct facts *f)
     return is_declared_lost && f->core->raft.leader != 0 ? RULE_PRIMARY_LOST : RULE_NONE;
 }
 
+static void
+list_candidates(struct facts *f)
+{
+    f->n = candidates_list_successors(f->core, f->list);
+    for (struct candidate *c = f->list; c < f->list + f->n; c++) {
+        if (c->unfit == NULL && is_only_heard(f, c)) {
+            c->unfit = CANDIDATE_MISSES_LEADER;
+        }
+    }
+}
+
 /* Before the cluster has data nobody is fit, and any voter but the holder can make them. */
 static const struct candidate *
 find_successor(const struct facts *f, struct candidate others[HA_MEMBER_SLOTS])
@@ -750,7 +769,7 @@ core_advise(const struct picture *p, bool is_restoring, struct advice *out)
 
     memset(out, 0, sizeof *out);
     find_absent(&f);
-    f.n = candidates_list_successors(p->core, f.list);
+    list_candidates(&f);
     f.holder = row == NULL ? NULL : picture_member_at(p, row->holder_address);
     f.is_holder_here =
         f.holder != NULL && f.holder->is_fresh && f.holder->id == s->holder && !s->is_vacant;

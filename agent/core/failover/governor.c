@@ -55,6 +55,20 @@ pass_over(struct candidate *list, size_t n)
     return n;
 }
 
+/* Such a standby would neither disconnect nor hear of its appointment. Its WAL still counts. */
+static void
+pass_over_the_deaf(const struct core *core, struct candidate *list, size_t n)
+{
+    if (mono_sub(core->now, core->governor.freeze_at) < FREEZE_PATIENCE_MS) {
+        return;
+    }
+    for (struct candidate *c = list; c < list + n; c++) {
+        if (c->unfit == NULL && candidate_misses_leader(core, c) && !candidate_is_frozen(core, c)) {
+            c->unfit = CANDIDATE_MISSES_LEADER;
+        }
+    }
+}
+
 static void
 freeze(struct core *core)
 {
@@ -477,6 +491,7 @@ governor_fail_over(struct core *core, struct effect_list *fx)
         return;
     }
     freeze(core);
+    pass_over_the_deaf(core, list, n);
     choose(core, fx, list, n);
     if (core->governor_rule == RULE_DECLARED_UNFIT) {
         show_loss(core, list, n);

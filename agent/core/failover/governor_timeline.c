@@ -201,7 +201,7 @@ explain_nobody_fit(struct core *core, struct effect_list *fx)
     }
 }
 
-/* A member that is heard but hears nobody never learns of the election, and so counts as absent. */
+/* A member that never learns of the election counts as absent. */
 static const struct candidate *
 without_the_deaf(const struct core *core,
                  const struct candidate *all,
@@ -210,8 +210,7 @@ without_the_deaf(const struct core *core,
 {
     for (size_t i = 0; i < n; i++) {
         out[i] = all[i];
-        if (all[i].is_fresh && all[i].status->raft_leader != core->raft.leader &&
-            all[i].status->uptime_ms >= PATIENCE_MS) {
+        if (candidate_misses_leader(core, &all[i])) {
             out[i].is_fresh = out[i].is_behind = false;
         }
     }

@@ -44,13 +44,19 @@ wrote_on_anothers_timeline(const struct core *core, uint32_t timeline)
            strcmp(row->holder_address, core->config.address) != 0;
 }
 
+/* The holder and a member without Raft's leader would refuse the command, so neither counts. */
 static bool
 is_better_one_here(const struct core *core, uint32_t timeline)
 {
     struct candidate list[HA_MEMBER_SLOTS];
-    const size_t n = candidates_list(core, list);
+    const size_t n = candidates_list_successors(core, list);
 
-    return timeline < core->state.timeline && candidate_best(core, list, n) != NULL;
+    for (const struct candidate *c = list; c < list + n; c++) {
+        if (c->unfit == NULL && !candidate_misses_leader(core, c)) {
+            return timeline < core->state.timeline;
+        }
+    }
+    return false;
 }
 
 static int

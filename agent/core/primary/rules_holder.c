@@ -10,6 +10,7 @@
 #include "agent/core/failover/governor_sync.h"
 #include "agent/core/health/rules_sick.h"
 #include "agent/core/lease/rules_vacate.h"
+#include "agent/core/membership/links.h"
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/replication/rules_sync.h"
 #include "agent/core/replication/successor.h"
@@ -24,6 +25,7 @@
 #include "agent/core/wal/rules_position.h"
 #include "agent/core/wal/rules_whole.h"
 #include "base/require.h"
+#include "store/state/sync.h"
 
 #define START_MS 60000     /* HA_START_TIMEOUT_MS, where it is not set */
 #define ROLES_FIRST_MS 500 /* a standby connects again within 200 ms */
@@ -484,11 +486,24 @@ gets_no_lease(const struct core *core)
             strcmp(s->declaration.primary, core->config.address) != 0);
 }
 
+/* It reaches Raft's leader, but too few members for a lease. The election may need its word, which
+ * counts only once it is a standby (INV-9). */
+static bool
+is_awaited_by_election(const struct core *core)
+{
+    const struct state *s = &core->state;
+    const struct peer_view *leader = core_peer(core, core->raft.leader);
+
+    return s->sync_count != 0 && core->pg.run == PG_RUN_STOPPED && links_are_too_few(core) &&
+           (core->links.linked & sync_bit(s, core->raft.leader)) != 0 &&
+           peer_is_fresh(core, leader) && leader->status.freeze_reign == s->reign;
+}
+
 static void
 await_lease(struct core *core, struct effect_list *fx)
 {
     core_explain(core, fx, RULE_NO_LEASE);
-    if (!gets_no_lease(core)) {
+    if (!gets_no_lease(core) && !is_awaited_by_election(core)) {
         return;
     }
     if (core->pg.run == PG_RUN_STOPPED) {

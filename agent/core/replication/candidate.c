@@ -136,6 +136,13 @@ candidate_is_long_gone(const struct core *core, const struct candidate *c)
 }
 
 bool
+candidate_misses_leader(const struct core *core, const struct candidate *c)
+{
+    return c->is_fresh && c->status->raft_leader != core->raft.leader &&
+           c->status->uptime_ms >= SILENT_MS;
+}
+
+bool
 candidate_can_send(const struct core *core, const struct candidate *c)
 {
     const struct pg_facts *pg = c->is_fresh ? &c->status->pg : NULL;

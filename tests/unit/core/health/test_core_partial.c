@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -22,11 +23,11 @@
 static struct lab lab;
 
 static void
-begin(unsigned n_witnesses, uint8_t failover, uint8_t sync)
+begin_with(unsigned n, unsigned n_witnesses, uint8_t failover, uint8_t sync)
 {
     assert_int_equal(lab.violations, 0);
-    lab_init(&lab, 3, n_witnesses, failover);
-    for (unsigned i = 0; i < 3; i++) {
+    lab_init(&lab, n, n_witnesses, failover);
+    for (unsigned i = 0; i < n; i++) {
         lab.nodes[i].config.declaration.sync = sync;
         lab.nodes[i].config.mile_bytes = SIM_MILE_ALL;
         lab.nodes[i].config.mile_ms = 2000;
@@ -38,6 +39,12 @@ begin(unsigned n_witnesses, uint8_t failover, uint8_t sync)
 }
 
 static void
+begin(unsigned n_witnesses, uint8_t failover, uint8_t sync)
+{
+    begin_with(3, n_witnesses, failover, sync);
+}
+
+static void
 cut_link(int a, int b)
 {
     lab.sim->cut[a][b] = lab.sim->cut[b][a] = 1;
@@ -46,7 +53,7 @@ cut_link(int a, int b)
 static void
 close_port(bool shut[SIM_NODES_MAX][SIM_NODES_MAX], unsigned of)
 {
-    for (unsigned i = 0; i < 3; i++) {
+    for (unsigned i = 0; i < lab.sim->n; i++) {
         shut[i][of] = i != of;
     }
 }
@@ -234,6 +241,169 @@ a_successor_with_a_closed_port_stands_back(void **state)
     assert_true(writer() == 0 || writer() == 2);
 }
 
+/* Only the standby with the closed port has confirmed the last commit, and it is appointed. */
+static struct sim_place
+appoint_the_only_copy_behind_a_closed_port(void)
+{
+    lab.sim->is_postgres_shut[2][0] = true;
+    close_port(lab.sim->is_postgres_shut, 1);
+    assert_int_equal(writer(), 0);
+    const struct sim_place last = lab.sim->commits.acked[lab.sim->commits.n - 1];
+
+    lab.sim->is_postgres_shut[1][0] = true;
+    assert_int_equal(writer(), -1); /* so the old primary has WAL beyond the fork */
+    lab_power_off(&lab, 0);
+    lab.sim->is_postgres_shut[1][0] = lab.sim->is_postgres_shut[2][0] = false;
+    lab_run(&lab, 5000);
+    assert_int_equal(lab_primary(&lab), 1);
+    assert_true(commits_lacks(&lab.nodes[2], last));
+    return last;
+}
+
+static void
+the_primary_before_brings_what_the_other_standby_lacks(void **state)
+{
+    (void)state;
+    begin(0, FAILOVER_AUTO, SYNC_QUORUM);
+    const struct sim_place last = appoint_the_only_copy_behind_a_closed_port();
+
+    lab_power_on(&lab, 0);
+    lab_run(&lab, 30000);
+    assert_true(writer() == 0 || writer() == 2);
+    assert_false(commits_lacks(&lab.nodes[lab_primary(&lab)], last));
+}
+
+/* How far the WAL of a crashed primary goes is known only when its server has started. */
+static void
+nobody_is_appointed_if_the_primary_before_lacks_it_too(void **state)
+{
+    (void)state;
+    begin(0, FAILOVER_AUTO, SYNC_QUORUM);
+    const uint64_t lsn = lab.nodes[0].pg.lsn;
+
+    (void)appoint_the_only_copy_behind_a_closed_port();
+    lab_power_on(&lab, 0);
+    for (unsigned ms = 0; ms < 60000 && !state_is_accepting(&lab.nodes[2].core.state); ms += 10) {
+        lab_run(&lab, 10);
+    }
+    lab.nodes[0].pg.lsn = lsn;
+    lab.sim->commits.has_lost_wal = true;
+    lab_run(&lab, 60000);
+    assert_int_equal(lab_primary(&lab), -1);
+    assert_int_equal(lab.nodes[lab_leader(&lab)].core.state.timeline, 1);
+    assert_int_equal(lab.nodes[lab_leader(&lab)].core.governor_rule, RULE_COMMITS_UNACCOUNTED);
+}
+
+/* The standby has the most WAL, and would never hear that it is to disconnect. */
+static void
+a_standby_that_hears_nobody_does_not_hold_up_the_election(void **state)
+{
+    (void)state;
+    begin_with(5, 0, FAILOVER_AUTO, SYNC_QUORUM);
+    const unsigned deaf = lab_leader(&lab) == 1 ? 2 : 1;
+
+    lab.nodes[deaf].config.priority = 100;
+    agent_give_tags(&lab.nodes[deaf]);
+    lab_run(&lab, 1000);
+    close_port(lab.sim->is_agent_shut, deaf);
+    lab_run(&lab, 5000);
+    lab_power_off(&lab, 0);
+    lab_run(&lab, 15000);
+    assert_in_range(writer(), 1, 4);
+}
+
+/* Of five, the primary has a link to Raft's leader alone, and too few standbys are left. */
+static void
+a_primary_with_too_few_links_lets_the_election_hear_it(void **state)
+{
+    (void)state;
+    begin_with(5, 0, FAILOVER_AUTO, SYNC_QUORUM);
+    const int leader = lab_leader(&lab);
+    const int other = leader == 1 ? 2 : 1;
+
+    for (int i = 1; i < 5; i++) {
+        if (i != leader && i != other) {
+            lab_power_off(&lab, (unsigned)i);
+        }
+    }
+    cut_link(0, other);
+    lab_run(&lab, 90000);
+    assert_int_equal(writer(), leader);
+}
+
+static void
+no_switchover_is_offered_to_a_standby_that_hears_nobody(void **state)
+{
+    char command[64];
+
+    (void)state;
+    begin_with(5, 0, FAILOVER_DECLARED, SYNC_OFF);
+    const int deaf = lab_leader(&lab) == 1 ? 2 : 1;
+
+    lab.nodes[deaf].config.priority = 100;
+    agent_give_tags(&lab.nodes[deaf]);
+    close_port(lab.sim->is_agent_shut, (unsigned)deaf);
+    lab_run(&lab, 5000);
+    lab_power_off(&lab, 0);
+    lab_run(&lab, 15000);
+    (void)snprintf(
+        command, sizeof command, "hactl switchover %s", lab_address(&lab, (unsigned)deaf));
+    assert_non_null(strstr(advice_of(lab_leader(&lab))->command, "hactl switchover"));
+    assert_string_not_equal(advice_of(lab_leader(&lab))->command, command);
+}
+
+/* That standby alone has followed the successor. It would refuse the command itself. */
+static void
+a_standby_that_hears_nobody_does_not_bar_an_accept(void **state)
+{
+    struct event accept = {.type = EVENT_REQUEST,
+                           .request = {.token = 1, .type = REQUEST_ACCEPT, .is_forced = true}};
+
+    (void)state;
+    begin_with(5, 0, FAILOVER_AUTO, SYNC_ON);
+    lab.nodes[1].config.priority = 100;
+    agent_give_tags(&lab.nodes[1]);
+    lab.sim->is_postgres_shut[0][1] = true;
+    lab.sim->is_postgres_shut[3][1] = lab.sim->is_postgres_shut[4][1] = true;
+    lab_run(&lab, 1000);
+    lab_crash_postgres(&lab, 0);
+    lab_run(&lab, 4000);
+    assert_int_equal(lab.nodes[2].pg.is_streaming, true);
+    assert_int_equal(lab_primary(&lab), 1);
+    close_port(lab.sim->is_agent_shut, 2);
+    lab_power_off(&lab, 1);
+    lab_run(&lab, 30000);
+    assert_int_equal(writer(), -1);
+    agent_give(&lab.nodes[3], &accept);
+    lab_run(&lab, 20000);
+    assert_int_equal(writer(), 3);
+}
+
+/* `accept` would answer that the primary is not lost, or would not answer. */
+static void
+no_accept_is_offered_to_the_holder_or_to_a_silent_member(void **state)
+{
+    (void)state;
+    begin(0, FAILOVER_DECLARED, SYNC_QUORUM);
+    const int leader = lab_leader(&lab);
+    const int other = 3 - leader;
+    struct core *governor = &lab.nodes[leader].core;
+
+    postgres_hang(&lab.nodes[0]);
+    lab_crash_postgres(&lab, 0);
+    lab_power_off(&lab, (unsigned)other);
+    lab_run(&lab, 5000);
+    for (const struct member *m = governor->state.members; m < governor->state.members + 3; m++) {
+        governor->governor_rule = RULE_ONLY_OTHER_TIMELINE;
+        governor->governor_member = m->id;
+        const struct advice *advice = advice_of(leader);
+
+        assert_int_equal(advice->steps[advice->n_steps - 1].action, ACTION_ACCEPT);
+        assert_string_equal(advice->steps[advice->n_steps - 1].member,
+                            lab_address(&lab, (unsigned)leader));
+    }
+}
+
 static void
 a_wait_without_progress_says_so(void **state)
 {
@@ -332,6 +502,13 @@ main(void)
         cmocka_unit_test(no_switchover_is_offered_to_a_standby_that_has_just_stopped),
         cmocka_unit_test(a_successor_that_has_acknowledged_nothing_is_not_waited_for),
         cmocka_unit_test(a_successor_with_a_closed_port_stands_back),
+        cmocka_unit_test(the_primary_before_brings_what_the_other_standby_lacks),
+        cmocka_unit_test(nobody_is_appointed_if_the_primary_before_lacks_it_too),
+        cmocka_unit_test(a_standby_that_hears_nobody_does_not_hold_up_the_election),
+        cmocka_unit_test(a_primary_with_too_few_links_lets_the_election_hear_it),
+        cmocka_unit_test(no_switchover_is_offered_to_a_standby_that_hears_nobody),
+        cmocka_unit_test(a_standby_that_hears_nobody_does_not_bar_an_accept),
+        cmocka_unit_test(no_accept_is_offered_to_the_holder_or_to_a_silent_member),
         cmocka_unit_test(a_holder_that_is_only_heard_does_not_bar_an_accept),
         cmocka_unit_test(the_loss_of_a_member_that_was_never_heard_is_judged),
         cmocka_unit_test(no_accept_is_offered_that_tags_would_refuse),
