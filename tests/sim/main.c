@@ -100,7 +100,8 @@ may_need_person(const struct sim *sim, uint16_t rule)
            rule == RULE_LAG_UNKNOWN || rule == RULE_NEEDS_CONSENT || rule == RULE_LOSS_HAS_GROWN ||
            rule == RULE_LAST_RECORD_MISSING || rule == RULE_COMMITTED_ALONE ||
            rule == RULE_CONFIRMED_WAL_LOST || rule == RULE_AWAITS_REGISTRATION ||
-           rule == RULE_DATA_ELSEWHERE || rule == RULE_PRIMARY_LOST || rule == RULE_DECLARED_UNFIT;
+           rule == RULE_AWAITS_DECLARATION || rule == RULE_DATA_ELSEWHERE ||
+           rule == RULE_PRIMARY_LOST || rule == RULE_DECLARED_UNFIT;
 }
 
 /* What hangs twice has twice the time. A member that is gone is waited for first. A status that has

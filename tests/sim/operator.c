@@ -13,6 +13,12 @@
 #define PATIENCE_US (30000LL * SIM_MS)
 
 static bool
+awaits_listing(uint16_t rule)
+{
+    return rule == RULE_AWAITS_REGISTRATION || rule == RULE_AWAITS_DECLARATION;
+}
+
+static bool
 is_due(const struct sim *sim, struct standing *s, uint16_t rule)
 {
     const bool has_stood = s->rule == rule && sim->now - s->since >= PATIENCE_US;
@@ -20,7 +26,7 @@ is_due(const struct sim *sim, struct standing *s, uint16_t rule)
     if (s->rule != rule || has_stood) {
         *s = (struct standing){.rule = rule, .since = sim->now};
     }
-    return has_stood && (rule_waits_for_operator(rule) || rule == RULE_AWAITS_REGISTRATION);
+    return has_stood && (rule_waits_for_operator(rule) || awaits_listing(rule));
 }
 
 static void
@@ -261,8 +267,8 @@ help_member(struct sim_node *n, uint16_t rule, bool may_act)
         }
         return true;
     }
-    /* Of two deployments that overlap, the older one was declared last. */
-    if (rule == RULE_AWAITS_REGISTRATION && advises(rule, "`hactl members add ADDRESS`")) {
+    /* Of two deployments, the older one was declared last, or the newer one had no majority. */
+    if (awaits_listing(rule) && advises(rule, "`hactl members add ADDRESS`")) {
         struct sim_node *governor = find_governor(n->sim);
 
         if (governor == NULL || !n->sim->is_member[n->self] ||

@@ -1,5 +1,6 @@
 /* Tells the ledger (tests/lib/ledger.h) what clients and an operator see of a simulated cluster.
- * Of an agent it reads only what hactl prints: the settings, a plan and an answer. */
+ * Of an agent it reads what hactl prints (the settings, a plan and an answer), and whether a
+ * successor is being appointed. */
 #include <string.h>
 
 #include "agent/core/failover/plan.h"

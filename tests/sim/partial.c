@@ -191,6 +191,23 @@ is_open_to_clients(const struct sim *sim, unsigned i)
     return !is_reported;
 }
 
+/* A successor is still in the synchronous set, and is out of reach with another member of it. The
+ * two may alone have a commit (INV-9). */
+static bool
+may_two_have_committed(const struct sim *sim)
+{
+    const int leader = leader_of(sim);
+    const struct state *s = leader < 0 ? NULL : &sim->nodes[leader].core.state;
+    uint64_t cut_off = 0;
+
+    for (unsigned i = 0; s != NULL && i < sim->n; i++) {
+        if (!is_sound(sim, 1U << leader | 1U << i)) {
+            cut_off |= sync_bit(s, sim->nodes[i].saved.id) & s->sync_set;
+        }
+    }
+    return sync_size(cut_off) >= 2 && (cut_off & sync_bit(s, s->holder)) != 0;
+}
+
 /* Under such a policy no fault of the network needs a person. Of five members, several faults can
  * leave the primary some standbys, but too few: docs/limits.md. */
 static bool
@@ -199,7 +216,8 @@ is_unattended(const struct sim *sim)
     const struct core *primary = sim->live_node < 0 ? NULL : &sim->nodes[sim->live_node].core;
 
     return sim->declaration.failover == FAILOVER_AUTO && sim->declaration.sync == SYNC_QUORUM &&
-           !(sim->n == 5 && primary != NULL && primary->sync.n_streaming == 1);
+           !(sim->n == 5 &&
+             (primary != NULL ? primary->sync.n_streaming == 1 : may_two_have_committed(sim)));
 }
 
 /* Runs until writes have worked for three leases on end, and returns how long they did not. */
