@@ -221,7 +221,7 @@ offer_accept(const struct facts *f, const char *lead, const struct candidate *to
              f->out->n_steps == 0 ? "Remove" : "; or remove",
              to->member->address);
     } else if (can_accept(f, to)) {
-        type(f, lead, ACTION_ACCEPT, to->member->address);
+        type(f, lead, ACTION_ACCEPT, to->member->address); /* NOLINT(*.NullDereference) */
     }
 }
 

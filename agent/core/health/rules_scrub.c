@@ -181,7 +181,7 @@ static bool
 owes_checkpoint(const struct core *core)
 {
     const struct peer_view *p = core->scrub.turn == 0 ? NULL : core_peer(core, core->scrub.turn);
-
+    /* No fresh peer is NULL. NOLINTNEXTLINE(clang-analyzer-core.NullDereference) */
     return peer_is_fresh(core, p) && p->status.pg.scrub.awaits_checkpoint;
 }
 

@@ -15,7 +15,7 @@ static const struct status *
 fresh_status(const struct core *core, const struct member *m)
 {
     const struct peer_view *p = m->id == core->durable.id ? NULL : core_peer(core, m->id);
-
+    /* No fresh peer is NULL. NOLINTNEXTLINE(clang-analyzer-core.NullDereference) */
     return peer_is_fresh(core, p) && p->status.id == m->id ? &p->status : NULL;
 }
 

@@ -130,6 +130,7 @@ stop_all(struct mover *m)
     const struct move_wish *late = NULL;
 
     for (size_t i = 0; i < 2 * m->plan.n; i++) {
+        /* The loop does not run for zero. NOLINTNEXTLINE(clang-analyzer-core.DivideZero) */
         const struct move_wish *w = &m->plan.at[i % m->plan.n];
 
         if (!w->is_dead && picture_bool(w->said, "is_holder") == (i >= m->plan.n) &&

@@ -110,6 +110,7 @@ take_slot(void)
     const int32_t self = getpid();
 
     for (uint32_t i = 0; own == NULL && i < 2 * page->n_slots; i++) {
+        /* The loop does not run for zero. NOLINTNEXTLINE(clang-analyzer-core.DivideZero) */
         struct session_slot *slot = &page->slots[i % page->n_slots];
         int32_t pid = slot->pid;
         const bool is_free =

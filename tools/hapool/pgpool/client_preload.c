@@ -193,6 +193,7 @@ client_wait_for_servers(const struct wait *w)
     fd_set asked[3];
 
     for (unsigned i = 0; i < 3; i++) {
+        /* The callers have a set to read. NOLINTNEXTLINE(clang-analyzer-core.NullDereference) */
         asked[i] = *(sets[i] != NULL ? sets[i] : sets[0]);
     }
     while (timeout == NULL || timeout->tv_sec > 0 || timeout->tv_usec > TICK.tv_usec) {
