@@ -6,6 +6,9 @@ import disks
 import programs
 
 needs_disks = pytest.mark.skipif(not disks.are_available(), reason="there are no loop devices")
+# The clients write and reconnect without a rest. Beside several such clusters, another test's hactl
+# gets too little processor time to read an answer within its time limit.
+loads_the_machine = pytest.mark.alone
 
 
 @pytest.mark.default
@@ -16,6 +19,7 @@ def test(scenario):
 
 
 @needs_disks
+@loads_the_machine
 @pytest.mark.parametrize("seed, nodes, commits", [
     (11, 3, "sync"), (12, 5, "async"),
     pytest.param(13, 3, "async", marks=pytest.mark.full),
@@ -28,6 +32,7 @@ def test_faults(seed, nodes, commits, pytestconfig, record_property):
 
 
 @needs_disks
+@loads_the_machine
 @pytest.mark.full
 def test_power_cuts(pytestconfig, record_property):
     cuts = 150 if pytestconfig.option.full else 10
@@ -35,6 +40,7 @@ def test_power_cuts(pytestconfig, record_property):
 
 
 @needs_disks
+@loads_the_machine
 @pytest.mark.parametrize("seed, n", [(0, 1), pytest.param(1, 20, marks=pytest.mark.full),
                                      pytest.param(20, 20, marks=pytest.mark.full)])
 def test_drills(seed, n, pytestconfig, record_property):
