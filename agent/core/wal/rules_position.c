@@ -113,6 +113,20 @@ writes_alone(const struct core *core)
     return has_standby;
 }
 
+/* With a witness the primary can start again without its only standby. The log is then all that
+ * shows whether the primary's disk still has what the primary wrote. */
+static bool
+can_miss_its_only_standby(const struct core *core)
+{
+    const struct state *s = &core->state;
+    size_t n_standbys = 0;
+
+    for (const struct member *m = s->members; m < s->members + state_slots(s); m++) {
+        n_standbys += is_voting_standby(core, m);
+    }
+    return n_standbys == 1 && state_count_voters(s) > 2;
+}
+
 /* A synchronous commit that one standby lacks rests on the primary's disk and one other member. */
 static bool
 is_one_late(struct core *core)
@@ -146,7 +160,8 @@ record_as_primary(struct core *core, struct effect_list *fx)
     const uint64_t step = eighth < STEP_BYTES_MAX ? eighth : STEP_BYTES_MAX;
     const uint64_t set = behind(core);
     struct position_part *p = &core->position;
-    const bool is_exposed = is_one_late(core) || writes_alone(core);
+    const bool is_exposed =
+        is_one_late(core) || writes_alone(core) || can_miss_its_only_standby(core);
 
     p->behind &= set;
     p->first_lsn = p->first_lsn != 0 ? p->first_lsn : core->pg.lsn;

@@ -10,9 +10,9 @@ from harness import check, only_full, scenario, wait_for
 from rejoinlab import Since, by_hand, check_same, cluster, fail_over, wait_replayed
 
 
-def shop(run, failover="declared", nodes=3, **env):
+def shop(run, failover="declared", nodes=3, witnesses=0, **env):
     """-> a cluster with 100 orders before the last checkpoint, and its primary"""
-    lab = cluster(run, nodes=nodes, failover=failover, env={**ENV, **env})
+    lab = cluster(run, nodes=nodes, witnesses=witnesses, failover=failover, env={**ENV, **env})
     primary = lab.wait_primary()
     primary.sql("CREATE TABLE orders (note text)")
     order(primary, 100)
@@ -78,6 +78,29 @@ def a_bad_page_before_the_last_segment_is_found(run):
 @only_full
 def lost_wal_is_found_after_all_machines_lost_power(run):
     loses_wal(run, None, everybody=True, failover="auto", HA_SYNC="quorum")
+
+
+@scenario
+def old_data_wait_for_the_only_standby_after_a_power_cut(run):
+    lab, n1 = shop(run, "auto", nodes=2, witnesses=1, HA_SYNC="on", HA_BOOT_GRACE_MS="3000")
+    standby, witness = lab.nodes[1:]
+    wait_settled(lab)
+    labs.let_pass(3)  # the positions that follow a start are recorded
+    take_snapshot(n1)
+    order(n1, 900)
+    labs.let_pass(3)
+    for n in lab.nodes:
+        n.power_off()
+    put_back(n1, "pgdata")
+    log = Since(n1)
+    n1.start()
+    witness.start()
+    wait_for("the verdict on the old data",
+             lambda: log.said("ev=wal_lost") or log.said("ev=role_change"))
+    check(log.said("it had reported more"), "the old data go on without the standby's commits")
+    standby.start()
+    wait_all_have(lab, 1000)
+    check(not cases(lab), "commits are called diverged")
 
 
 @only_full

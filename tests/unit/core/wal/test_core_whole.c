@@ -22,10 +22,10 @@ enum fault { FAULT_NONE, FAULT_LOST_END, FAULT_RESET };
 static struct lab lab;
 
 static void
-begin(unsigned n, uint8_t failover, uint8_t sync)
+begin_with_witnesses(unsigned n, unsigned n_witnesses, uint8_t failover, uint8_t sync)
 {
     assert_int_equal(lab.violations, 0);
-    lab_init(&lab, n, 0, failover);
+    lab_init(&lab, n, n_witnesses, failover);
     for (unsigned i = 0; i < n; i++) {
         lab.nodes[i].config.declaration.sync = sync;
         lab.nodes[i].config.mile_bytes = SIM_MILE_ALL;
@@ -35,6 +35,12 @@ begin(unsigned n, uint8_t failover, uint8_t sync)
     }
     lab_run(&lab, 20000);
     assert_int_equal(lab_primary(&lab), 0);
+}
+
+static void
+begin(unsigned n, uint8_t failover, uint8_t sync)
+{
+    begin_with_witnesses(n, 0, failover, sync);
 }
 
 /* Returns the newest commit, which every standby that streams has. */
@@ -201,6 +207,35 @@ a_primary_that_has_lost_wal_does_not_answer_for_an_absent_member(void **unused)
     }
 }
 
+/* After a power cut the witness remembers nothing of the primary's WAL but what the log has. */
+static void
+old_data_do_not_go_on_without_the_only_standby(void **unused)
+{
+    static const uint8_t SYNCS[] = {SYNC_OFF, SYNC_ON, SYNC_QUORUM, SYNC_STRICT};
+
+    (void)unused;
+    for (unsigned i = 0; i < HA_COUNT_OF(SYNCS); i++) {
+        begin_with_witnesses(
+            3, 1, SYNCS[i] == SYNC_OFF ? FAILOVER_DECLARED : FAILOVER_AUTO, SYNCS[i]);
+        const struct sim_pg snapshot = lab.nodes[0].pg;
+
+        lab_run(&lab, 5000);
+        const struct sim_place last = fail_primary(FAULT_NONE);
+
+        lab_power_off(&lab, 1);
+        lab_power_off(&lab, 2);
+        postgres_restore(&lab.nodes[0], &snapshot);
+        lab.sim->commits.has_lost_wal = true;
+        lab_power_on(&lab, 0);
+        lab_power_on(&lab, 2);
+        lab_run(&lab, LONG_MS);
+        assert_int_equal(lab.nodes[0].core.state.timeline, 1);
+        assert_int_equal(lab_primary(&lab), -1);
+        lab_power_on(&lab, 1);
+        run_until_served(last);
+    }
+}
+
 static void
 a_standby_that_has_lost_wal_does_not_answer_for_the_primary(void **unused)
 {
@@ -278,6 +313,7 @@ main(void)
         TEST(a_paused_holder_appoints_itself_for_a_new_timeline),
         TEST(an_orderly_stop_on_record_vouches_for_the_data_once),
         TEST(a_primary_that_has_lost_wal_does_not_answer_for_an_absent_member),
+        TEST(old_data_do_not_go_on_without_the_only_standby),
         TEST(a_standby_that_has_lost_wal_does_not_answer_for_the_primary),
         TEST(of_two_members_the_primary_waits_for_a_standby_that_boots_later),
         TEST(the_wal_of_a_successor_is_not_missed),
