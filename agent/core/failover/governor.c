@@ -407,6 +407,9 @@ choose(struct core *core, struct effect_list *fx, const struct candidate *list, 
         governor_explain(core, fx, RULE_FREEZING_STANDBYS);
         return;
     }
+    if (copies_await_readers(core, fx)) {
+        return;
+    }
     if (s->sync_count != 0) {
         choose_synchronous(core, fx, list, n, d);
     } else if (s->declaration.failover == FAILOVER_DECLARED) {

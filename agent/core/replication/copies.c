@@ -258,3 +258,20 @@ copies_are_awaited(struct core *core, struct effect_list *fx, const struct candi
     }
     return false;
 }
+
+/* A reader sends its status to no voter but the holder and Raft's leader (readers.h). */
+bool
+copies_await_readers(struct core *core, struct effect_list *fx)
+{
+    struct candidate all[HA_MEMBER_SLOTS];
+    const bool is_new_leader = mono_sub(core->now, core->leader_since) < STATUS_FRESH_MS;
+    const size_t n = is_new_leader ? candidates_list_all(core, all) : 0;
+
+    for (const struct candidate *c = all; c < all + n; c++) {
+        if (!c->is_fresh && member_only_reads(c->member)) {
+            governor_explain_member(core, fx, c, RULE_AWAITS_COPY, c->member->address);
+            return true;
+        }
+    }
+    return false;
+}

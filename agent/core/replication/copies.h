@@ -27,6 +27,9 @@ bool copies_is_complete(const struct core *core, const struct candidate *to);
 /* True, and said, while a member that cannot send WAL now may have more than `to`. */
 bool copies_are_awaited(struct core *core, struct effect_list *fx, const struct candidate *to);
 
+/* True, and said, while this member has led Raft too shortly to have heard every reader. */
+bool copies_await_readers(struct core *core, struct effect_list *fx);
+
 /* Its status says how far its WAL reaches, or it has none that an election could use. */
 bool copies_shows_its_wal(const struct core *core, const struct candidate *c);
 

@@ -285,6 +285,33 @@ a_member_that_may_not_take_over_gives_its_wal(void **unused)
     assert_nothing_lost();
 }
 
+/* A reader sends its status only to a leader that the reader knows. */
+static void
+a_new_leader_hears_the_readers_before_it_chooses(void **unused)
+{
+    (void)unused;
+    prepare(4, 1, SYNC_OFF, 0);
+    for (unsigned i = 0; i < 4; i++) {
+        lab.nodes[i].config.declaration.members[2].kind = MEMBER_READER;
+    }
+    start();
+    lose_primary_behind_the_third();
+    const unsigned former = (unsigned)lab_leader(&lab);
+
+    /* The lease ends while the voters have no leader, and the reader hears none of them. */
+    lab_cut(&lab, 2, true);
+    lab_cut(&lab, former, true);
+    lab_run(&lab, 15000);
+    lab_cut(&lab, former, false);
+    for (unsigned ms = 0; lab_leader(&lab) < 0; ms++) {
+        assert_in_range(ms, 0, LONG_MS);
+        lab_run(&lab, 1);
+    }
+    lab_run(&lab, 200);
+    lab_cut(&lab, 2, false);
+    assert_nothing_lost();
+}
+
 /* Sessions that turn synchronous_commit off have their commits on whoever was fastest. */
 static void
 a_reader_gives_its_wal_also_where_commits_are_synchronous(void **unused)
@@ -533,6 +560,7 @@ main(void)
         TEST(a_standby_that_is_still_starting_is_waited_for),
         TEST(a_standby_that_was_down_before_the_others_got_their_wal_is_not_waited_for),
         TEST(a_member_that_may_not_take_over_gives_its_wal),
+        TEST(a_new_leader_hears_the_readers_before_it_chooses),
         TEST(a_reader_gives_its_wal_also_where_commits_are_synchronous),
         TEST(a_guarantee_that_was_set_aside_spares_no_wait_for_the_best_copy),
         TEST(only_an_operator_gives_up_wal_that_cannot_be_fetched),
