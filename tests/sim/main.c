@@ -359,6 +359,21 @@ reach_print(const struct reach *reach)
     puts("");
 }
 
+static const char *
+option_of_world(const struct options *o)
+{
+    return o->is_mixed          ? " --mixed"
+           : o->has_readers     ? " --readers"
+           : o->has_commands    ? " --members"
+           : o->has_site        ? " --sites"
+           : o->has_duties      ? " --duties"
+           : o->is_partial      ? " --partial"
+           : o->is_drill        ? " --drills"
+           : o->has_bad_storage ? " --storage"
+           : o->has_own_files   ? " --environments"
+                                : "";
+}
+
 static int
 run_many(const struct options *o, struct result *r)
 {
@@ -389,16 +404,7 @@ run_many(const struct options *o, struct result *r)
                    r->broken,
                    seed,
                    o->faults_ms,
-                   o->is_mixed          ? " --mixed"
-                   : o->has_readers     ? " --readers"
-                   : o->has_commands    ? " --members"
-                   : o->has_site        ? " --sites"
-                   : o->has_duties      ? " --duties"
-                   : o->is_partial      ? " --partial"
-                   : o->is_drill        ? " --drills"
-                   : o->has_bad_storage ? " --storage"
-                   : o->has_own_files   ? " --environments"
-                                        : "",
+                   option_of_world(o),
                    o->has_short_lease ? " --short-lease" : "");
             (void)fflush(stdout);
         }
@@ -438,10 +444,12 @@ minimise(struct options *o, struct result *r)
         o->without[i] = r->is_broken;
     }
     run_apart(o, o->from, r);
-    printf("%s\n    sim --seed %" PRIu64 " --faults-ms %" PRId64 " --trace --without ",
+    printf("%s\n    sim --seed %" PRIu64 " --faults-ms %" PRId64 " --trace%s%s --without ",
            r->broken,
            o->from,
-           o->faults_ms);
+           o->faults_ms,
+           option_of_world(o),
+           o->has_short_lease ? " --short-lease" : "");
     for (unsigned i = 0; i < SIM_PLAN_MAX; i++) {
         if (o->without[i]) {
             printf("%u,", i);
