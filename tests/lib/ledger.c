@@ -10,6 +10,7 @@
  * commits after which the primary went on, without a fault, for so long. */
 #define NEWS_US 2500000
 #define GAP_US 500000 /* without a commit for so long, nothing shows that the time was calm */
+#define LATER_STATUS_US 1300000 /* a second, one status, and the way into the log */
 
 struct entry {
     struct ledger_commit commit;
@@ -21,6 +22,7 @@ struct entry {
 struct consent {
     size_t n_commits; /* that had been acknowledged when it was given; 0 = there is none */
     uint64_t bytes;
+    int64_t at; /* of the last commit before it was given */
 };
 
 struct ledger {
@@ -61,7 +63,8 @@ ledger_free(struct ledger *ledger)
 }
 
 /* Whoever gives up a primary that nobody hears gives up what it does until its lease ends. Nor does
- * the primary's return call back an appointment that is on its way into the log. */
+ * the primary's return call back an appointment that is on its way into the log. A primary that
+ * hears nobody cannot answer hactl, and only a later status shows that the primary serves. */
 static void
 extend_consents(struct ledger *ledger, const struct ledger_commit *next)
 {
@@ -70,11 +73,11 @@ extend_consents(struct ledger *ledger, const struct ledger_commit *next)
     }
     const bool stays_unheard = next->is_unheard && ledger->entries[ledger->n - 1].commit.is_unheard;
 
-    if (!stays_unheard && !next->is_overtaken) {
-        return;
-    }
-    for (size_t i = 0; i <= LEDGER_ANY_MEMBER; i++) {
-        ledger->consents[i].n_commits += ledger->consents[i].n_commits == ledger->n;
+    for (struct consent *c = ledger->consents; c <= ledger->consents + LEDGER_ANY_MEMBER; c++) {
+        if (c->n_commits == ledger->n && (stays_unheard || next->is_overtaken ||
+                                          (next->is_deaf && next->at - c->at <= LATER_STATUS_US))) {
+            c->n_commits++;
+        }
     }
 }
 
@@ -133,15 +136,18 @@ ledger_typed(struct ledger *ledger, const char *command, unsigned member, const 
         "accept --force", "failover --force", "recover", "switchover"};
     struct consent *consent = &ledger->consents[member];
 
-    if (printed[0] == 0 || strstr(printed, "nothing") == printed ||
+    if (ledger->n == 0 || printed[0] == 0 || strstr(printed, "nothing") == printed ||
         strstr(printed, "no acknowledged commit") == printed) {
         return;
     }
     for (size_t i = 0; i < sizeof CONSENTS / sizeof CONSENTS[0]; i++) {
-        if (strcmp(command, CONSENTS[i]) == 0 &&
-            (consent->n_commits != ledger->n || consent->bytes < bytes_in(printed))) {
-            *consent = (struct consent){ledger->n, bytes_in(printed)};
+        if (strcmp(command, CONSENTS[i]) != 0) {
+            continue;
         }
+        if (consent->n_commits != ledger->n || consent->bytes < bytes_in(printed)) {
+            *consent = (struct consent){.n_commits = ledger->n, .bytes = bytes_in(printed)};
+        }
+        consent->at = ledger->entries[ledger->n - 1].commit.at;
     }
 }
 

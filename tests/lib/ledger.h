@@ -25,6 +25,7 @@ struct ledger_commit {
     uint64_t row;      /* by which the caller finds it again */
     bool is_calm;      /* no fault kept the agents from telling each other of it */
     bool is_unheard;   /* no other member could hear its primary */
+    bool is_deaf;      /* its primary could hear no other member */
     bool is_overtaken; /* its primary's successor was being appointed already */
     /* The settings of that moment. */
     bool is_auto;

@@ -122,6 +122,17 @@ is_unheard(const struct sim_node *n)
 }
 
 static bool
+is_deaf(const struct sim_node *n)
+{
+    for (unsigned k = 0; k < n->sim->n; k++) {
+        if (k != n->self && sim_reaches_agent(n->sim, k, n->self)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool
 is_overtaken(const struct sim_node *n)
 {
     for (const struct sim_node *m = n->sim->nodes; m < n->sim->nodes + n->sim->n; m++) {
@@ -148,6 +159,7 @@ on_ack(struct sim_node *n, uint64_t lsn)
         .row = (uint64_t)n->pg.branch,
         .is_calm = is_calm(n->sim),
         .is_unheard = is_unheard(n),
+        .is_deaf = is_deaf(n),
         .is_overtaken = is_overtaken(n),
         .is_auto = own->failover == FAILOVER_AUTO || seen.shown.failover == FAILOVER_AUTO,
         .is_synchronous = own->sync != SYNC_OFF && seen.is_synchronous,
