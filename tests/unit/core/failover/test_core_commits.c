@@ -298,11 +298,11 @@ a_new_leader_hears_the_readers_before_it_chooses(void **unused)
     lose_primary_behind_the_third();
     const unsigned former = (unsigned)lab_leader(&lab);
 
-    /* The lease ends while the voters have no leader, and the reader hears none of them. */
-    lab_cut(&lab, 2, true);
+    /* The lease ends while the voters have no leader, and the reader misses the election. */
     lab_cut(&lab, former, true);
     lab_run(&lab, 15000);
     lab_cut(&lab, former, false);
+    lab_cut(&lab, 2, true);
     for (unsigned ms = 0; lab_leader(&lab) < 0; ms++) {
         assert_in_range(ms, 0, LONG_MS);
         lab_run(&lab, 1);
