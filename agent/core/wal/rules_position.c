@@ -113,10 +113,10 @@ writes_alone(const struct core *core)
     return has_standby;
 }
 
-/* With a witness the primary can start again without its only standby. The log is then all that
+/* With enough witnesses the primary can start again without any standby. The log is then all that
  * shows whether the primary's disk still has what the primary wrote. */
 static bool
-can_miss_its_only_standby(const struct core *core)
+has_majority_without_standbys(const struct core *core)
 {
     const struct state *s = &core->state;
     size_t n_standbys = 0;
@@ -124,7 +124,7 @@ can_miss_its_only_standby(const struct core *core)
     for (const struct member *m = s->members; m < s->members + state_slots(s); m++) {
         n_standbys += is_voting_standby(core, m);
     }
-    return n_standbys == 1 && state_count_voters(s) > 2;
+    return n_standbys != 0 && 2 * n_standbys < state_count_voters(s);
 }
 
 /* A synchronous commit that one standby lacks rests on the primary's disk and one other member. */
@@ -161,7 +161,7 @@ record_as_primary(struct core *core, struct effect_list *fx)
     const uint64_t set = behind(core);
     struct position_part *p = &core->position;
     const bool is_exposed =
-        is_one_late(core) || writes_alone(core) || can_miss_its_only_standby(core);
+        is_one_late(core) || writes_alone(core) || has_majority_without_standbys(core);
 
     p->behind &= set;
     p->first_lsn = p->first_lsn != 0 ? p->first_lsn : core->pg.lsn;

@@ -207,31 +207,41 @@ a_primary_that_has_lost_wal_does_not_answer_for_an_absent_member(void **unused)
     }
 }
 
-/* After a power cut the witness remembers nothing of the primary's WAL but what the log has. */
+/* After a power cut a witness remembers nothing of the primary's WAL but what the log has. */
 static void
-old_data_do_not_go_on_without_the_only_standby(void **unused)
+old_data_do_not_go_on_with_witnesses_alone(void **unused)
 {
     static const uint8_t SYNCS[] = {SYNC_OFF, SYNC_ON, SYNC_QUORUM, SYNC_STRICT};
 
     (void)unused;
-    for (unsigned i = 0; i < HA_COUNT_OF(SYNCS); i++) {
-        begin_with_witnesses(
-            3, 1, SYNCS[i] == SYNC_OFF ? FAILOVER_DECLARED : FAILOVER_AUTO, SYNCS[i]);
+    for (unsigned i = 0; i < HA_COUNT_OF(SYNCS) * 2; i++) {
+        const unsigned n_standbys = 1 + i % 2; /* and as many witnesses */
+        const uint8_t sync = SYNCS[i / 2];
+
+        begin_with_witnesses(1 + 2 * n_standbys,
+                             n_standbys,
+                             sync == SYNC_OFF ? FAILOVER_DECLARED : FAILOVER_AUTO,
+                             sync);
         const struct sim_pg snapshot = lab.nodes[0].pg;
 
         lab_run(&lab, 5000);
         const struct sim_place last = fail_primary(FAULT_NONE);
 
-        lab_power_off(&lab, 1);
-        lab_power_off(&lab, 2);
+        for (unsigned k = 1; k < lab.sim->n; k++) {
+            lab_power_off(&lab, k);
+        }
         postgres_restore(&lab.nodes[0], &snapshot);
         lab.sim->commits.has_lost_wal = true;
         lab_power_on(&lab, 0);
-        lab_power_on(&lab, 2);
+        for (unsigned k = 1 + n_standbys; k < lab.sim->n; k++) {
+            lab_power_on(&lab, k);
+        }
         lab_run(&lab, LONG_MS);
         assert_int_equal(lab.nodes[0].core.state.timeline, 1);
         assert_int_equal(lab_primary(&lab), -1);
-        lab_power_on(&lab, 1);
+        for (unsigned k = 1; k <= n_standbys; k++) {
+            lab_power_on(&lab, k);
+        }
         run_until_served(last);
     }
 }
@@ -313,7 +323,7 @@ main(void)
         TEST(a_paused_holder_appoints_itself_for_a_new_timeline),
         TEST(an_orderly_stop_on_record_vouches_for_the_data_once),
         TEST(a_primary_that_has_lost_wal_does_not_answer_for_an_absent_member),
-        TEST(old_data_do_not_go_on_without_the_only_standby),
+        TEST(old_data_do_not_go_on_with_witnesses_alone),
         TEST(a_standby_that_has_lost_wal_does_not_answer_for_the_primary),
         TEST(of_two_members_the_primary_waits_for_a_standby_that_boots_later),
         TEST(the_wal_of_a_successor_is_not_missed),
