@@ -33,7 +33,9 @@
 #define LEVEL_NEVER_ALONE 8 /* the log knows that a holder has acknowledged nothing alone */
 #define LEVEL_LINKS 8       /* a status says whom its sender hears */
 #define LEVEL_ENVIRONMENT 8 /* each environment's settings are on record: environment.h */
-#define LEVEL_CURRENT 8     /* the highest that is not made up */
+#define LEVEL_SUSPENSION 9  /* a forced recovery suspends the wait for standbys: sync.h */
+#define LEVEL_CONFIRMED 9   /* how far commits were confirmed is on record: position.h */
+#define LEVEL_CURRENT 9     /* the highest that is not made up */
 
 #ifdef HA_TEST_NEXT_LEVEL
 #define LEVEL_HIGHEST (LEVEL_CURRENT + 1)

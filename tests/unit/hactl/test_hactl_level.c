@@ -63,7 +63,7 @@ members_of_two_versions_are_told(void **state)
                         "Update: the version before can still be started. The update waits for n2 "
                         "(0.1.0)\n");
     print_level(page, true, text, sizeof text);
-    assert_non_null(strstr(text, "Level 9 waits for n2 (0.1.0)"));
+    assert_non_null(strstr(text, "Level 10 waits for n2 (0.1.0)"));
     (void)json_object_set_new(json_array_get(members, 1), "level_highest", json_integer(9));
     print_level(page, false, text, sizeof text);
     assert_non_null(strstr(text, "becomes final soon"));
