@@ -35,6 +35,9 @@ scrub_json(const struct picture *p, const struct status *st)
     if (facts->lacks_checksums) {
         put_bool(o, "lacks_checksums", true);
     }
+    if (facts->has_read_cache) {
+        put_bool(o, "has_read_cache", true);
+    }
     if (facts->failure[0] != 0) {
         put_text(o, "failure", facts->failure);
     }

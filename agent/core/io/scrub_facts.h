@@ -50,6 +50,7 @@ struct scrub_facts {
     uint64_t done_bytes;
     uint64_t total_bytes; /* an estimate; 0 = no scrub has begun */
     bool lacks_checksums;
+    bool has_read_cache; /* the last pass, because its file system cannot read past the cache */
     bool awaits_checkpoint;
     char failure[SCRUB_FAILURE_MAX]; /* why the last scrub was given up; "" = it was not */
 

@@ -116,11 +116,12 @@ save(struct postgres *pg)
     struct pg_text text = {0};
 
     pg_text_add(&text,
-                "%" PRIu64 " %d %d %d\n",
+                "%" PRIu64 " %d %d %d %d\n",
                 f->passed_s,
                 f->lacks_checksums,
                 f->is_owed,
-                f->is_unproven);
+                f->is_unproven,
+                f->has_read_cache);
     path_of(pg, path);
     pg_file_write_later(pg, path, &text);
     publish(pg);
@@ -141,6 +142,7 @@ load(struct postgres *pg)
         f->lacks_checksums = strtoul(at, &at, 10) != 0;
         f->is_owed = strtoul(at, &at, 10) != 0;
         f->is_unproven = strtoul(at, &at, 10) != 0;
+        f->has_read_cache = strtoul(at, &at, 10) != 0;
         free(text);
     }
 }
@@ -188,8 +190,10 @@ prepare(struct pg_job *job, struct errand *e)
         TRY(pg_verify_ask(job, pg_job_format(job, NEXT_DATABASE_SQL, e->at.database)));
         e->has_passed = job->answer.n_rows == 0;
         e->at.database = (uint32_t)strtoul(pg_answer_get(&job->answer, 0, 0), NULL, 10);
-        e->at.sweep =
-            (struct pg_sweep){.database = e->at.database, .done_bytes = e->at.sweep.done_bytes};
+        e->at.sweep = (struct pg_sweep){.database = e->at.database,
+                                        .done_bytes = e->at.sweep.done_bytes,
+                                        .is_from_disk = true,
+                                        .has_read_cache = e->at.sweep.has_read_cache};
     }
     e->awaits_checkpoint = false;
     return HA_OK;
@@ -282,6 +286,7 @@ pass(struct postgres *pg)
            pg->scrub->at.sweep.done_bytes >> 20,
            f->lacks_checksums ? "; without data checksums, changed bytes cannot be found" : "");
     f->passed_s = clock_wall_ms() / 1000;
+    f->has_read_cache = pg->scrub->at.sweep.has_read_cache;
     f->is_owed = f->is_unproven = false;
     end(pg, "");
     save(pg);

@@ -100,10 +100,14 @@ read_next(struct pg_job *job,
     struct pg_suspect place;
 
     if (pg_verify_name(job, NOTE_PAGE, path_at(slice, row), block, &place)) {
-        TRY(pg_verify_read(job, &place, &r));
+        TRY(sweep->is_from_disk ? pg_verify_read_disk(job, &place, &r)
+                                : pg_verify_read(job, &place, &r));
     }
-    if (r.blank != 0) {
-        slice->gaps[slice->n_gaps++] = (struct gap){row, block, r.blank};
+    sweep->has_read_cache |= r.was_cached;
+    if (r.blank != 0) { /* the reference reads through its cache, and so no page before the gap */
+        const unsigned first = (unsigned)__builtin_ctz(r.blank);
+
+        slice->gaps[slice->n_gaps++] = (struct gap){row, block + first, r.blank >> first};
     }
     if (r.fault != NULL) {
         *found = place;

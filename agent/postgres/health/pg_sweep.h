@@ -20,6 +20,8 @@ struct pg_sweep {
     uint32_t relation;
     uint32_t block;
     uint64_t done_bytes;
+    bool is_from_disk; /* otherwise the sweep sees what queries see */
+    bool has_read_cache;
 };
 
 /* Reads on slowly, for a few seconds. It stops at a place that pg_verify_suspect() should judge;

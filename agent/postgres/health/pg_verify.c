@@ -1,15 +1,18 @@
 #include "agent/postgres/health/pg_verify.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/postgres/health/pg_page.h"
+#include "agent/postgres/health/pg_uncached.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/sql/pg_sql.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "agent/postgres/sql/pg_way.h"
 #include "base/crc32c.h"
+#include "base/memory.h"
 #include "base/text.h"
 
 #define QUESTION_MS 60000 /* a disk tries a bad sector for long */
@@ -25,7 +28,7 @@
 
 /* A server that was built with other sizes answers no row. */
 #define READ_SQL                                                                                   \
-    "SELECT coalesce(pg_catalog.encode(pg_catalog.pg_read_binary_file('%s%s', %u, %u, true),"      \
+    "SELECT coalesce(pg_catalog.encode(pg_catalog.pg_read_binary_file('%s', %u, %u, true),"        \
     " 'hex'), 'missing'), pg_catalog.current_setting('data_checksums')"                            \
     " WHERE pg_catalog.current_setting('block_size')" SQL_EQ "'8192'"                              \
     " AND pg_catalog.current_setting('segment_size')" SQL_EQ "'1GB'"
@@ -111,7 +114,6 @@ pg_verify_enter_database(struct pg_job *job, uint32_t oid, bool *is_open)
 
 /* --- pages --- */
 
-/* Without a branch, because a scrub decodes all data. */
 static unsigned
 digit_of(char c)
 {
@@ -120,50 +122,77 @@ digit_of(char c)
 
 /* Only the first page is the one that the server has asked for. */
 static void
-judge_pages(const char *hex, bool has_checksums, const struct pg_suspect *s, struct pg_reading *r)
+judge_pages(const struct pg_uncached *run,
+            bool has_checksums,
+            const struct pg_suspect *s,
+            struct pg_reading *r)
 {
-    const size_t n_pages = strlen(hex) / 2 / PG_PAGE_BYTES;
-    uint8_t page[PG_PAGE_BYTES];
+    const size_t n_pages = run->len / PG_PAGE_BYTES;
 
     if (n_pages == 0 && s->kind == NOTE_PAGE_NEEDED) {
         r->fault = "missing block";
     }
     for (size_t i = 0; i < n_pages; i++, r->block++) {
-        for (size_t k = 0; k < sizeof page; k++, hex += 2) {
-            page[k] = (uint8_t)(digit_of(hex[0]) << 4 | digit_of(hex[1]));
-        }
+        const uint8_t *page = run->bytes + i * PG_PAGE_BYTES;
         const enum pg_page verdict = pg_page_judge(page, r->block, has_checksums);
 
         if (verdict == PG_PAGE_INVALID ||
             (verdict == PG_PAGE_ZERO && i == 0 && s->kind != NOTE_PAGE)) {
             r->fault = verdict == PG_PAGE_ZERO ? "empty block" : "invalid block";
-            r->sum = crc32c(0, page, sizeof page);
+            r->sum = crc32c(0, page, PG_PAGE_BYTES);
             r->blank &= (UINT32_C(1) << i) - 1;
             return;
         }
         if (verdict == PG_PAGE_VALID) {
             r->blank &= ~(UINT32_C(1) << i);
             r->lsns[i] = pg_page_lsn(page);
+            r->was_cached = run->was_cached; /* a hole in a file needs no disk anywhere */
         }
     }
 }
 
-int
-pg_verify_read(struct pg_job *job, const struct pg_suspect *s, struct pg_reading *r)
+static void
+decode(const char *hex, struct pg_uncached *run)
 {
+    run->len = strnlen(hex, 2 * run->len) / 2;
+    run->was_cached = true;
+    for (size_t i = 0; i < run->len; i++) {
+        run->bytes[i] = (uint8_t)(digit_of(hex[2 * i]) << 4 | digit_of(hex[2 * i + 1]));
+    }
+}
+
+/* The server reads what the agent has not read. In any case the server shows that it can open the
+ * file, and whether its pages have checksums. */
+static int
+read_into(struct pg_job *job,
+          const struct pg_suspect *s,
+          bool is_from_disk,
+          uint8_t *bytes,
+          struct pg_reading *r)
+{
+    const struct postgres_config *c = &job->pg->config;
     const uint32_t segment = s->block / PG_SEGMENT_PAGES;
     const uint32_t first = s->block % PG_SEGMENT_PAGES;
     const uint32_t n =
         PG_SEGMENT_PAGES - first < PG_RUN_PAGES ? PG_SEGMENT_PAGES - first : PG_RUN_PAGES;
-    const char *suffix = segment == 0 ? "" : pg_job_format(job, ".%u", segment);
+    const char *file = segment == 0 ? s->name : pg_job_format(job, "%s.%u", s->name, segment);
+    struct pg_uncached run = {.len = (size_t)n * PG_PAGE_BYTES,
+                              .offset = (off_t)first * PG_PAGE_BYTES};
+
+    run.bytes = bytes;
+    const int error =
+        is_from_disk ? pg_uncached_read(pg_job_format(job, "%s/%s", c->pgdata, file), c->uid, &run)
+                     : ENOTSUP;
 
     *r = (struct pg_reading){.block = s->block};
     TRY(pg_job_ask(
         job,
-        pg_job_format(job, READ_SQL, s->name, suffix, first * PG_PAGE_BYTES, n * PG_PAGE_BYTES),
+        pg_job_format(
+            job, READ_SQL, file, first * PG_PAGE_BYTES, error == 0 ? 0 : n * PG_PAGE_BYTES),
         QUESTION_MS));
-    if (job->answer.rc == HA_EREFUSED &&
-        (is_refused_for_data(&job->answer) || strcmp(job->answer.sqlstate, "42501") == 0)) {
+    if (pg_uncached_is_damage(error) ||
+        (job->answer.rc == HA_EREFUSED &&
+         (is_refused_for_data(&job->answer) || strcmp(job->answer.sqlstate, "42501") == 0))) {
         r->fault = "unreadable block";
         return HA_OK;
     }
@@ -174,13 +203,38 @@ pg_verify_read(struct pg_job *job, const struct pg_suspect *s, struct pg_reading
     const char *hex = pg_answer_get(&job->answer, 0, 0);
     const bool is_missing = strcmp(hex, "missing") == 0;
 
+    if (error != 0 || is_missing) {
+        decode(is_missing ? "" : hex, &run);
+    }
     r->blank = UINT32_MAX >> (32 - n);
-    judge_pages(is_missing ? "" : hex, strcmp(pg_answer_get(&job->answer, 0, 1), "on") == 0, s, r);
+    judge_pages(&run, strcmp(pg_answer_get(&job->answer, 0, 1), "on") == 0, s, r);
     if (is_missing && segment == 0) { /* a further file is there only if the relation is so long */
         r->fault = "missing block";
     }
     r->is_at_end = r->fault == NULL && r->block < s->block + n;
     return HA_OK;
+}
+
+static int
+read_run(struct pg_job *job, const struct pg_suspect *s, bool is_from_disk, struct pg_reading *r)
+{
+    uint8_t *bytes = MUST(aligned_alloc(PG_PAGE_BYTES, (size_t)PG_RUN_PAGES * PG_PAGE_BYTES));
+    const int rc = read_into(job, s, is_from_disk, bytes, r);
+
+    free(bytes);
+    return rc;
+}
+
+int
+pg_verify_read(struct pg_job *job, const struct pg_suspect *s, struct pg_reading *r)
+{
+    return read_run(job, s, false, r);
+}
+
+int
+pg_verify_read_disk(struct pg_job *job, const struct pg_suspect *s, struct pg_reading *r)
+{
+    return read_run(job, s, true, r);
 }
 
 /* --- one place --- */
@@ -197,7 +251,10 @@ look_at_relation(struct pg_job *job,
     struct database db;
 
     TRY(pg_verify_enter(job, PG_ANY_DATABASE));
-    TRY(pg_verify_read(job, s, r));
+    TRY(pg_verify_read_disk(job, s, r));
+    if (r->fault == NULL) { /* queries fail on a page that is damaged in the cache, too */
+        TRY(pg_verify_read(job, s, r));
+    }
     if (r->fault == NULL) {
         return HA_OK;
     }

@@ -1,8 +1,7 @@
 /*
  * pg_verify.h - reads the files of tables and indexes, and says whether they are damaged.
  *
- * The server reads for the agent, past its shared buffers, so a disk that hangs holds up only one
- * session. No relation is locked, so neither a migration nor replay waits. Instead, a fault counts
+ * No relation is locked, so neither a migration nor replay waits. Instead, a fault counts
  * only if two reads show the same bytes, and the catalogs name the file after each of them.
  * Unlogged and temporary tables are not judged, because no other member has their rows.
  *
@@ -37,6 +36,7 @@ struct pg_reading {
     uint32_t block;    /* of the fault, or else the one after those that were read */
     uint32_t sum;      /* of an invalid page */
     bool is_at_end;
+    bool was_cached;             /* a valid page may have come from a cache */
     uint32_t blank;              /* bit i: page i of the run is all zeroes, or beyond the end */
     uint64_t lsns[PG_RUN_PAGES]; /* of the valid pages; 0 for the others */
 };
@@ -44,6 +44,11 @@ struct pg_reading {
 /* Reads a run of pages from the suspect's block on, within one file, in the job's session. */
 int
 pg_verify_read(struct pg_job *job, const struct pg_suspect *s, struct pg_reading *r) HA_MUST_CHECK;
+
+/* The same from the own server's disk, past the kernel's cache where that is possible. */
+int pg_verify_read_disk(struct pg_job *job,
+                        const struct pg_suspect *s,
+                        struct pg_reading *r) HA_MUST_CHECK;
 
 /* False if `path` is not that of a relation. */
 bool pg_verify_name(

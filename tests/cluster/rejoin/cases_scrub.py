@@ -1,14 +1,18 @@
 """A scrub finds damage that nobody has read, raises no false alarm, and leads to a healing."""
+import fcntl
 import json
 import os
+import struct
 import threading
 
 import clusters
+import disks
 import lab as labs
 from cases_damage import (METRIC, PAGE, ROWS, count, empty_buffers, file_of, fill, hactl, locked,
                           overwrite, rot, wait_damage, wait_status)
-from harness import check, scenario, wait_for
+from harness import Skip, check, scenario, wait_for
 
+FIBMAP = 1
 KINDS = {
     "byte": ("invalid block 9", lambda path: overwrite(path, 9 * PAGE + 8000, b"\xa5")),
     "garbage": ("invalid block 9", lambda path: overwrite(path, 9 * PAGE, b"\xaa" * PAGE)),
@@ -62,6 +66,43 @@ def a_scrub_finds_a_page_of_zeroes_and_the_standby_is_healed(run):
     clusters.wait_settled(lab)
     check(passed(lab, damaged) == before and before[:19] in lab.hactl("scrub").stdout,
           "a restart has lost the age")
+
+
+def cached_pages(path):
+    return int(labs.run("fincore", "--noheadings", "--output=PAGES", path).stdout)
+
+
+@scenario
+def a_scrub_reads_the_disk_and_leaves_the_cache_alone(run):
+    """The standby's file system lies in memory, and has nothing but its cache."""
+    if not disks.are_available():
+        raise Skip("there are no loop devices")
+    lab = run.cluster(nodes=2, env={"HA_HEAL": "off", "HA_SCRUB_EVERY": "0"}, start=False)
+    node, in_memory = lab.nodes
+    disk = disks.Disk(node)
+    in_memory.power_on()
+    in_memory.exec("mount", "-t", "tmpfs", "tmpfs", f"{in_memory.dir}/data")
+    lab.start()
+    clusters.wait_settled(lab)
+    fill(lab, "hot", "cold")
+    hot, cold = (f"/proc/{node.init.pid}/root{file_of(node, table)}" for table in ("hot", "cold"))
+    with open(cold, "rb") as f:
+        os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+    before = cached_pages(hot), cached_pages(cold)
+    status, rows = scrub(lab)
+    check(before[0] > before[1] and (cached_pages(hot), cached_pages(cold)) == before,
+          "the scrub has changed the cache")
+    check(status == 0 and [n for n in rows if rows[n].get("has_read_cache")] == [in_memory.name],
+          f"{rows}")
+    check(f"{in_memory.name} cannot be read past its cache" in lab.hactl("scrub").stdout,
+          "hactl does not say that the cache was read")
+
+    with open(hot, "rb") as f:
+        size = os.fstatvfs(f.fileno()).f_bsize
+        block, = struct.unpack("I", fcntl.ioctl(f, FIBMAP, struct.pack("I", 9 * PAGE // size)))
+    overwrite(disk.image, block * size, b"\x55" * size)
+    status, rows = scrub(lab, node)
+    check(status == 1 and "invalid block 9" in rows[node.name]["damage"], f"{rows}")
 
 
 @scenario

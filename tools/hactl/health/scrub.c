@@ -141,6 +141,15 @@ show(const struct context *c, const json_t *picture, const struct selection *mem
                     "broken page headers, empty pages, and short or missing files are.\n",
                     c->out);
     }
+    for (size_t i = 0; i < json_array_size(rows) && !c->options.is_json; i++) {
+        if (picture_bool(json_array_get(rows, i), "has_read_cache")) {
+            (void)fprintf(
+                c->out,
+                "The file system of %s cannot be read past its cache, so a scrub misses damage "
+                "on the disk under cached pages.\n",
+                picture_text(json_array_get(rows, i), "name"));
+        }
+    }
     json_decref(rows);
     return is_well ? EXIT_YES : EXIT_NO;
 }
