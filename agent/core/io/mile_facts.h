@@ -27,16 +27,18 @@ enum mile_job_kind {
     MILE_JOB_WRITE,   /* a piece, into the WAL of a running standby, synced */
     MILE_JOB_VERIFY,  /* how far a recovery would get */
     MILE_JOB_DIGEST,  /* of the last records before a position */
+    MILE_JOB_TAIL,    /* where the whole records of a standby's WAL end */
+    MILE_JOB_VOID,    /* lets recovery give up the record at a fork, if that record is torn */
 };
 
 struct mile_job {
     uint8_t kind; /* enum mile_job_kind */
     uint32_t timeline;
     uint32_t later_timeline; /* DIGEST: its first segment may be the only file with that place */
-    /* MEASURE, VERIFY: a record begins here. READ, WRITE: the standby has the WAL up to here. */
+    /* READ, WRITE: the standby has the WAL up to here. Otherwise a record begins here. */
     uint64_t from_lsn;
     /* MEASURE: all up to here was flushed, or 0. READ: no further. WRITE: where the piece ends.
-     * DIGEST: the position. */
+     * DIGEST, TAIL: the position. */
     uint64_t to_lsn;
     bool is_last; /* WRITE: recovery is woken afterwards */
     const uint8_t

@@ -272,19 +272,64 @@ write_piece(struct wal *w)
     return HA_OK;
 }
 
+static int
+read_tail(struct wal *w)
+{
+    const struct pg_wal_pages pages = {w, read_page, w->segment_bytes};
+    struct pg_mile_work *work = w->work;
+
+    if (check_sizes(w) != HA_OK) { /* only replay can judge pages of another size */
+        work->result.end_lsn = work->job.from_lsn;
+        return HA_OK;
+    }
+    work->result.end_lsn = pg_wal_whole_end(&pages, work->job.from_lsn, work->job.to_lsn);
+    return work->result.end_lsn != 0
+               ? HA_OK
+               : err_set(&work->err, HA_ECORRUPT, "the last WAL records cannot be read");
+}
+
+/* The header is not synced, because the job is repeated before each start. */
+static int
+void_torn_record(struct wal *w)
+{
+    const struct pg_wal_pages pages = {w, read_page, w->segment_bytes};
+    uint8_t header[PG_WAL_HEADER_BYTES];
+
+    if (check_sizes(w) != HA_OK) {
+        return HA_EVERSION;
+    }
+    const uint64_t lsn = pg_wal_voiding_header(&pages, w->work->job.from_lsn, header);
+
+    if (w->has_failed || lsn == 0) {
+        return w->has_failed ? HA_EIO : HA_OK;
+    }
+    w->name[0] = '\0'; /* the segment that is open cannot be written */
+    if (!open_segment(w, lsn, O_RDWR) &&
+        (errno != ENOENT || !make_segment(w) || !open_segment(w, lsn, O_RDWR))) {
+        return fail(w, "cannot open");
+    }
+    if (pwrite(w->fd, header, sizeof header, (off_t)(lsn % w->segment_bytes)) != sizeof header) {
+        return fail(w, "cannot write");
+    }
+    return HA_OK;
+}
+
 void
 pg_mile_files_run(struct pg_mile_work *work)
 {
+    static int (*const JOBS[])(struct wal *) = {[MILE_JOB_MEASURE] = measure,
+                                                [MILE_JOB_READ] = read_piece,
+                                                [MILE_JOB_WRITE] = write_piece,
+                                                [MILE_JOB_VERIFY] = verify,
+                                                [MILE_JOB_DIGEST] = digest,
+                                                [MILE_JOB_TAIL] = read_tail,
+                                                [MILE_JOB_VOID] = void_torn_record};
     struct wal w = {.work = work, .fd = -1};
     int rc = open_wal(&w);
 
     if (rc == HA_OK) {
         ENSURE(w.segment_bytes >= PG_WAL_SEGMENT_MIN, "an open pg_wal has a size of segments");
-        rc = work->job.kind == MILE_JOB_MEASURE  ? measure(&w)
-             : work->job.kind == MILE_JOB_VERIFY ? verify(&w)
-             : work->job.kind == MILE_JOB_DIGEST ? digest(&w)
-             : work->job.kind == MILE_JOB_READ   ? read_piece(&w)
-                                                 : write_piece(&w);
+        rc = JOBS[work->job.kind](&w);
     }
     if (w.fd >= 0) {
         (void)close(w.fd);

@@ -6,13 +6,16 @@
 
 #define PAGE PG_WAL_PAGE_BYTES
 #define SHORT_HEADER_BYTES 24
-#define LONG_HEADER_BYTES 40 /* of the first page of a segment */
-#define MAGIC_FAMILY 0xd1    /* the high byte, in every major version */
+#define LONG_HEADER_BYTES PG_WAL_HEADER_BYTES /* of the first page of a segment */
+#define MAGIC_FAMILY 0xd1                     /* the high byte, in every major version */
 #define CONTINUES_RECORD 0x1
-#define REPLACES_RECORD 0x8 /* after a crash: the record that was to continue here is void */
+#define HAS_LONG_HEADER 0x2
+#define REPLACES_RECORD 0x8    /* after a crash: the record that was to continue here is void */
+#define REPLACES_RECORD_19 0x4 /* has another meaning in earlier versions */
 #define INFO_MASK 0xf0
 #define INFO_SWITCH 0x40 /* of resource manager 0: the rest of the segment is unused */
 #define MAGIC_15 0xd110
+#define MAGIC_18 0xd118
 #define TWO_PHASE_MAGIC 0x57f94534
 #define FIRST_BYTES 128
 
@@ -39,9 +42,11 @@ struct reader {
     bool is_loaded;
     struct page_header header;
     uint8_t page[PAGE];
-    uint64_t at;                /* the next byte */
-    uint64_t previous_lsn;      /* of the last whole record; 0 = none was read */
-    uint32_t digest;            /* of all whole records so far */
+    uint64_t at;           /* the next byte */
+    uint64_t previous_lsn; /* of the last whole record; 0 = none was read */
+    uint32_t digest;       /* of all whole records so far */
+    uint64_t limit_lsn;    /* no page is read from here on; 0 = no limit */
+    bool is_cut;           /* the last record lacks its page at `at`, and looks sound up to there */
     uint8_t first[FIRST_BYTES]; /* of the last record, behind its header */
 };
 
@@ -75,6 +80,9 @@ load(struct reader *r, uint64_t lsn)
 {
     const uint64_t page_lsn = lsn - lsn % PAGE;
 
+    if (r->limit_lsn != 0 && page_lsn >= r->limit_lsn) {
+        return false;
+    }
     if (!r->is_loaded || r->header.lsn != page_lsn) {
         r->is_loaded = r->pages->read(r->pages->data, page_lsn, r->page) &&
                        pg_wal_page_is_at(r->page, page_lsn);
@@ -95,10 +103,24 @@ rest_bytes(const struct reader *r)
     return (r->header.info & CONTINUES_RECORD) != 0 ? r->header.rest_bytes : 0;
 }
 
+static bool
+replaces_record(const struct page_header *header)
+{
+    return (header->info & (header->magic > MAGIC_18 ? REPLACES_RECORD_19 : REPLACES_RECORD)) != 0;
+}
+
+static bool
+is_linked(const struct reader *r, const struct record_header *header, uint64_t lsn)
+{
+    return r->previous_lsn != 0 ? header->previous_lsn == r->previous_lsn
+                                : header->previous_lsn < lsn;
+}
+
 /* Goes over the record at r->at, which may continue on further pages. */
 static enum outcome
 read_bytes(struct reader *r, struct record_header *header, uint32_t *crc)
 {
+    const uint64_t lsn = r->at;
     uint32_t bytes;
 
     memcpy(&bytes, r->page + r->at % PAGE, sizeof bytes);
@@ -108,10 +130,11 @@ read_bytes(struct reader *r, struct record_header *header, uint32_t *crc)
     for (uint32_t done = 0; done < bytes;) {
         if (r->at % PAGE == 0) {
             if (!load(r, r->at)) {
+                r->is_cut = done < sizeof *header || is_linked(r, header, lsn);
                 return TORN;
             }
             if (rest_bytes(r) != bytes - done) {
-                return (r->header.info & REPLACES_RECORD) != 0 ? REPLACED : TORN;
+                return replaces_record(&r->header) ? REPLACED : TORN;
             }
             r->at += header_bytes(r);
         }
@@ -150,8 +173,7 @@ read_record(struct reader *r)
         return outcome;
     }
     if (crc32c(crc, &header, offsetof(struct record_header, crc)) != header.crc ||
-        (r->previous_lsn != 0 ? header.previous_lsn != r->previous_lsn
-                              : header.previous_lsn >= lsn)) {
+        !is_linked(r, &header, lsn)) {
         return TORN;
     }
     r->previous_lsn = lsn;
@@ -226,6 +248,52 @@ pg_wal_recoverable_end(const struct pg_wal_pages *pages, uint64_t redo_lsn, uint
     }
     *torn_lsn = r.at - r.at % PAGE;
     return end_lsn;
+}
+
+uint64_t
+pg_wal_whole_end(const struct pg_wal_pages *pages, uint64_t record_lsn, uint64_t received_lsn)
+{
+    struct reader r = {.pages = pages, .limit_lsn = received_lsn};
+    uint64_t end_lsn = last_beginning(&r, aligned(record_lsn), received_lsn);
+
+    for (r.at = end_lsn; r.at < received_lsn - received_lsn % PAGE;) {
+        const enum outcome outcome = read_record(&r);
+
+        if (outcome == TORN) {
+            return r.is_cut && r.at == received_lsn ? end_lsn : 0;
+        }
+        end_lsn = outcome == WHOLE ? r.at : end_lsn;
+    }
+    return end_lsn < received_lsn ? end_lsn : received_lsn;
+}
+
+uint64_t
+pg_wal_voiding_header(const struct pg_wal_pages *pages,
+                      uint64_t record_lsn,
+                      uint8_t out[PG_WAL_HEADER_BYTES])
+{
+    struct reader r = {.pages = pages, .at = aligned(record_lsn)};
+
+    if (read_record(&r) != TORN || !r.is_cut || !load(&r, r.at - PAGE)) {
+        return 0;
+    }
+    const bool is_long = r.at % pages->segment_bytes == 0;
+    struct page_header header;
+
+    memset(&header, 0, sizeof header); /* with its padding */
+    header.magic = r.header.magic;
+    header.info = is_long ? HAS_LONG_HEADER : 0;
+    header.timeline = r.header.timeline;
+    header.lsn = r.at;
+    memset(out, 0, PG_WAL_HEADER_BYTES);
+    if (is_long) {
+        if (!load(&r, r.at - pages->segment_bytes)) {
+            return 0;
+        }
+        memcpy(out, r.page, LONG_HEADER_BYTES); /* for the system identifier and the sizes */
+    }
+    memcpy(out, &header, sizeof header);
+    return r.at;
 }
 
 /* After a switch the rest of a segment has no pages. */

@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 #define PG_WAL_PAGE_BYTES 8192
+#define PG_WAL_HEADER_BYTES 40       /* of a page, at most */
 #define PG_WAL_SEGMENT_MIN (1 << 20) /* bytes; the size is a power of two */
 #define PG_WAL_SEGMENT_MAX (1 << 30)
 
@@ -41,6 +42,22 @@ uint64_t pg_wal_end(const struct pg_wal_pages *pages, uint64_t record_lsn, uint6
  */
 uint64_t
 pg_wal_recoverable_end(const struct pg_wal_pages *pages, uint64_t redo_lsn, uint64_t *torn_lsn);
+
+/*
+ * A standby has replayed up to `record_lsn`, and has WAL up to `received_lsn`. Returns where the
+ * record begins that this end cuts, or the end itself if it cuts none; 0 if the last records are
+ * damaged. Earlier records are not read.
+ */
+uint64_t
+pg_wal_whole_end(const struct pg_wal_pages *pages, uint64_t record_lsn, uint64_t received_lsn);
+
+/*
+ * If the record at `record_lsn` lacks a page: returns that page's position, and makes a header for
+ * that page which continues no record. Otherwise 0.
+ */
+uint64_t pg_wal_voiding_header(const struct pg_wal_pages *pages,
+                               uint64_t record_lsn,
+                               uint8_t out[PG_WAL_HEADER_BYTES]);
 
 /*
  * Of the last records up to the first one that ends at `lsn` or later; *end_lsn is that end. Equal

@@ -50,6 +50,14 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 
     REQUIRE(recoverable >= RECORD_LSN && recoverable < FIRST_LSN + len + SEGMENT_BYTES,
             "a recovery ends in the WAL which is there");
+    const uint64_t received = FIRST_LSN + PG_WAL_PAGE_BYTES * (1U + data[0] % 4);
+    uint8_t page[PG_WAL_PAGE_BYTES];
+    const uint64_t voided = pg_wal_voiding_header(&pages, RECORD_LSN, page);
+
+    REQUIRE(pg_wal_whole_end(&pages, RECORD_LSN, received) <= received,
+            "no more is whole than was received");
+    REQUIRE(voided == 0 || !read_page(&in, voided, page) || !pg_wal_page_is_at(page, voided),
+            "no page of the WAL is overwritten");
     fuzz_was_read = end != 0;
     return 0;
 }

@@ -228,6 +228,107 @@ a_switch_ends_its_segment_and_a_crash_voids_a_record(void **unused)
     assert_int_equal(end_of(0), w.lsn);
 }
 
+static void
+each_version_has_its_own_flag_for_a_void_record(void **unused)
+{
+    static const uint16_t HEADS[][3] = {/* magic, flags, whether they void the record */
+                                        {0xd118, 0x8, true},
+                                        {0xd118, 0x4, false},
+                                        {0xd122, 0x4, true},
+                                        {0xd122, 0x8, false}};
+    const struct pg_wal_pages pages = {NULL, read_page, SEGMENT};
+    const struct wal_writer before = w;
+    uint64_t torn_lsn;
+
+    (void)unused;
+    wal_writer_add(&w, 3 * PAGE, false);
+    w.lsn = FIRST + 2 * PAGE;
+    w.record_lsn = before.record_lsn;
+    wal_writer_add(&w, 42, false);
+    for (size_t i = 0; i < sizeof HEADS / sizeof HEADS[0]; i++) {
+        memcpy(bytes + 2 * PAGE, HEADS[i], 2 * sizeof HEADS[i][0]);
+        assert_int_equal(pg_wal_recoverable_end(&pages, CHECKPOINT, &torn_lsn),
+                         HEADS[i][2] ? w.lsn : before.lsn);
+    }
+}
+
+static uint64_t
+whole_end(uint64_t received_lsn)
+{
+    return pg_wal_whole_end(
+        &(struct pg_wal_pages){NULL, read_page, SEGMENT}, CHECKPOINT, received_lsn);
+}
+
+static void
+a_standby_knows_its_last_whole_record_wherever_a_page_cuts_its_wal(void **unused)
+{
+    (void)unused;
+    for (uint32_t len = PAGE - 260; len < PAGE - 100; len += 8) {
+        const uint32_t lengths[] = {len, 50, 3 * PAGE, 24};
+
+        begin_wal();
+        for (size_t i = 0; i < 4; i++) {
+            const uint64_t whole = w.lsn;
+
+            wal_writer_add(&w, lengths[i], i == 3);
+            for (uint64_t lsn = (whole / PAGE + 1) * PAGE; lsn < w.lsn; lsn += PAGE) {
+                const bool is_behind_switch = i == 3 && lsn >= whole + 24;
+
+                assert_int_equal(whole_end(lsn), is_behind_switch ? lsn : whole);
+            }
+            if (w.lsn % PAGE == 0) {
+                assert_int_equal(whole_end(w.lsn), w.lsn);
+            }
+        }
+    }
+}
+
+static void
+a_damaged_end_is_not_taken_for_a_torn_record(void **unused)
+{
+    const uint64_t whole = w.lsn;
+
+    (void)unused;
+    wal_writer_add(&w, (uint32_t)(FIRST + 2 * PAGE - whole - 24), false);
+    assert_int_equal(whole_end(w.lsn), FIRST + 2 * PAGE);
+    bytes[2 * PAGE - 1] ^= 1;
+    assert_int_equal(whole_end(w.lsn), 0);
+    memset(bytes + PAGE, 0, PAGE);
+    assert_int_equal(whole_end(w.lsn), 0);
+    memset(bytes + (whole - FIRST), 0x55, 24);
+    assert_int_equal(whole_end(FIRST + PAGE), 0);
+}
+
+static void
+only_a_torn_record_is_voided_and_only_in_the_page_that_it_lacks(void **unused)
+{
+    static const uint64_t ENDS[] = {2 * PAGE, SEGMENT, 2 * SEGMENT + PAGE};
+    static uint8_t file[SEGMENT];
+    const uint64_t fork_lsn = w.lsn;
+
+    (void)unused;
+    wal_writer_add(&w, 2 * SEGMENT + 2 * PAGE, false);
+    for (size_t i = 0; i < 3; i++) {
+        const uint64_t offset = ENDS[i] % SEGMENT;
+        struct pg_mile_work work = work_of(standby, MILE_JOB_VOID, fork_lsn, 0);
+
+        store(standby, FIRST + ENDS[i]);
+        pg_mile_files_run(&work);
+        assert_int_equal(work.result.rc, HA_OK);
+        const int fd = open(path_of(standby, (unsigned)(ENDS[i] / SEGMENT)), O_RDONLY);
+
+        assert_int_equal(read(fd, file, SEGMENT), SEGMENT);
+        assert_int_equal(close(fd), 0);
+        assert_memory_equal(file, bytes + ENDS[i] - offset, offset);
+        assert_true(pg_wal_page_is_at(file + offset, FIRST + ENDS[i]));
+        assert_int_equal(file[offset + 2], offset == 0 ? 2 : 0); /* the flags */
+        assert_true(pg_wal_has_sizes(file, SEGMENT));
+        assert_int_equal(measure(standby), fork_lsn);
+    }
+    assert_int_equal(
+        pg_wal_voiding_header(&(struct pg_wal_pages){NULL, read_page, SEGMENT}, fork_lsn, file), 0);
+}
+
 static uint32_t
 digest_at(uint64_t lsn)
 {
@@ -400,6 +501,10 @@ main(void)
         TEST(what_an_earlier_use_of_the_file_has_left_is_not_wal),
         TEST(a_recovery_ends_at_a_bad_page_of_any_segment),
         TEST(a_switch_ends_its_segment_and_a_crash_voids_a_record),
+        TEST(each_version_has_its_own_flag_for_a_void_record),
+        TEST(a_standby_knows_its_last_whole_record_wherever_a_page_cuts_its_wal),
+        TEST(a_damaged_end_is_not_taken_for_a_torn_record),
+        TEST(only_a_torn_record_is_voided_and_only_in_the_page_that_it_lacks),
         TEST(a_digest_depends_on_the_records_before_its_position_alone),
         TEST(a_damaged_record_has_no_digest_and_a_switch_has_one),
         TEST(pieces_complete_a_standby_over_segments_that_it_lacks),
