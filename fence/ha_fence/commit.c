@@ -184,12 +184,15 @@ after_commit(XLogRecPtr end, bool is_commit)
         return;
     }
     fence_expect_ack();
+    /* The count may wait, so the lease is checked after it. */
+    const bool is_of_others = end != InvalidXLogRecPtr && was_confirmed_by_others(end);
+
     fault = fence_await();
     if (fault != LEASE_LIVE) {
         fence_cut(lease_fault_text(fault));
     } else if (end != InvalidXLogRecPtr && sync_wait_was_cancelled(end, is_commit)) {
         fence_cut("the wait for synchronous replication was cancelled");
-    } else if (end != InvalidXLogRecPtr && was_confirmed_by_others(end)) {
+    } else if (is_of_others) {
         fence_cut("the standbys that the cluster relies on have not confirmed the commit");
     }
 }

@@ -39,6 +39,10 @@ struct fence_shared {
     uint64_t newest_lsn;      /* where the newest commit ends: newest.c */
     uint64_t knows_newest;    /* 1 when that lies behind the commits of earlier starts, too */
     struct pulse_reads reads; /* fresh.c */
+
+    /* standbys.c */
+    uint64_t past_fork_lsn; /* the first position behind this timeline's fork; 0 = not read */
+    uint64_t past_fork[64]; /* digests of the slots whose standbys have replayed so far */
 };
 
 /* PostgreSQL calls none of these by name, so they are reached without a table. */

@@ -35,6 +35,7 @@
 #include "fence/ha_fence/obstacles.h"
 #include "fence/ha_fence/settings.h"
 #include "fence/ha_fence/slot_owner.h"
+#include "fence/ha_fence/standbys.h"
 #include "fence/pulse_layout.h"
 
 #ifndef HAWSER_VERSION /* built by fence/ha_fence/Makefile */
@@ -191,6 +192,7 @@ look_at_sender(struct pulse *p, const ReplicationSlot *slot, uint32_t at)
 {
     const pid_t pid = slot_owner_pid(slot);
     const bool has_names = SyncRepStandbyNames != NULL && SyncRepStandbyNames[0] != '\0';
+    XLogRecPtr replayed = InvalidXLogRecPtr;
 
     if (at >= PULSE_SENDERS_MAX) {
         p->tells_senders = 0;
@@ -209,9 +211,14 @@ look_at_sender(struct pulse *p, const ReplicationSlot *slot, uint32_t at)
                 p->tells_senders = 0;
             }
             p->senders[at].flushed_lsn = sender->flush;
+            replayed = sender->apply;
             memcpy(p->senders[at].slot, NameStr(slot->data.name), PULSE_SLOT_MAX - 1);
         }
         SpinLockRelease(&sender->mutex);
+    }
+    if (!p->is_in_recovery && !fence_standby_is_past_fork(
+                                  (int)(slot - ReplicationSlotCtl->replication_slots), replayed)) {
+        p->senders[at].flushed_lsn = 0;
     }
 }
 

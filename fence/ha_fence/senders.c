@@ -13,6 +13,7 @@
 
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/settings.h"
+#include "fence/ha_fence/standbys.h"
 
 #define SETTING "wal_sender_timeout"
 
@@ -41,6 +42,9 @@ senders_authentication(Port *port, int status)
 {
     if (prev_authentication != NULL) {
         prev_authentication(port, status);
+    }
+    if (status == STATUS_OK && am_walsender) {
+        fence_standbys_find_fork();
     }
     if (status == STATUS_OK && (!am_walsender || is_member(port))) {
         SetConfigOption(SETTING,

@@ -98,7 +98,7 @@ replay_of(struct postgres *pg, const struct pulse *p)
 static void
 facts_of_standby(struct postgres *pg, const struct pulse *p, struct pg_facts *f)
 {
-    const uint32_t newest = max_of(p->received_timeline, p->timeline);
+    uint32_t newest = max_of(p->received_timeline, p->timeline);
     const bool is_asked = p->beats == 0;
     bool is_new;
 
@@ -124,6 +124,10 @@ facts_of_standby(struct postgres *pg, const struct pulse *p, struct pg_facts *f)
     f->is_reading_wal = !pg->watch->is_end_known;
     f->has_unread_wal =
         !pg->watch->is_end_known && (f->has_unread_wal || pg->settings.delay_ms != 0 || f->is_held);
+    if (newest > f->timeline &&
+        pg_history_has_gap(pg->config.pgdata, newest, f, p->segment_bytes)) {
+        newest = p->timeline;
+    }
     /* What was received once counts for as long as the server runs: the receiver may be gone. */
     is_new = newest > f->timeline;
     f->timeline = max_of(f->timeline, newest);

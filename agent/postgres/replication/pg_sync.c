@@ -51,7 +51,8 @@ static const char LOOK[] =
     "WITH f AS MATERIALIZED (SELECT CASE WHEN pg_catalog.pg_is_in_recovery() THEN NULL"
     " ELSE pg_catalog.pg_current_wal_flush_lsn() END AS lsn)"
     " SELECT f.lsn, pg_catalog.pg_is_in_recovery(), r.pid, r.application_name, r.state,"
-    " r.sync_priority, r.flush_lsn FROM f LEFT JOIN pg_catalog.pg_stat_replication r ON true";
+    " r.sync_priority, r.flush_lsn, r.replay_lsn"
+    " FROM f LEFT JOIN pg_catalog.pg_stat_replication r ON true";
 
 enum column {
     COL_LSN = 0,
@@ -61,6 +62,7 @@ enum column {
     COL_STATE,
     COL_PRIORITY,
     COL_FLUSH,
+    COL_REPLAY,
 };
 
 struct pg_sync_control {
@@ -243,8 +245,12 @@ on_look(void *data, const struct pg_answer *answer)
     (void)pg_lsn_parse(pg_answer_get(answer, 0, COL_LSN), &seen.lsn);
     for (int i = 0; i < answer->n_rows; i++) {
         uint64_t flush_lsn = 0;
+        uint64_t replay_lsn = 0;
 
-        (void)pg_lsn_parse(pg_answer_get(answer, i, COL_FLUSH), &flush_lsn);
+        (void)pg_lsn_parse(pg_answer_get(answer, i, COL_REPLAY), &replay_lsn);
+        if (replay_lsn > pg->facts.fork_lsn) { /* as on the pulse page: decision 55 */
+            (void)pg_lsn_parse(pg_answer_get(answer, i, COL_FLUSH), &flush_lsn);
+        }
         if (strcmp(pg_answer_get(answer, i, COL_STATE), "streaming") == 0) {
             add_standby(pg, pg_answer_get(answer, i, COL_NAME), flush_lsn, &seen);
         }

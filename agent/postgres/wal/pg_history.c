@@ -159,6 +159,30 @@ pg_history_forget(struct postgres *pg, uint32_t timeline, uint32_t known)
     }
 }
 
+static bool
+has_segment(const char *pgdata, uint32_t timeline, uint64_t lsn, uint64_t segment_bytes)
+{
+    char path[PATH_MAX_HERE];
+    char name[PG_SEGMENT_NAME_MAX];
+
+    pg_segment_name(timeline, lsn, segment_bytes, name);
+    (void)snprintf(path, sizeof path, "%s/pg_wal/%s", pgdata, name);
+    return access(path, F_OK) == 0;
+}
+
+bool
+pg_history_has_gap(const char *pgdata,
+                   uint32_t timeline,
+                   const struct pg_facts *f,
+                   uint64_t segment_bytes)
+{
+    struct pg_facts of = {0};
+
+    pg_history_read(pgdata, timeline, &of);
+    return segment_bytes != 0 && f->replay_lsn <= of.fork_lsn && f->lsn > of.fork_lsn &&
+           !has_segment(pgdata, timeline, of.fork_lsn, segment_bytes);
+}
+
 uint32_t
 pg_history_timeline_of_wal(const char *pgdata, const struct pg_facts *f, uint64_t segment_bytes)
 {
@@ -166,13 +190,9 @@ pg_history_timeline_of_wal(const char *pgdata, const struct pg_facts *f, uint64_
     uint32_t timeline = f->timeline;
 
     for (uint32_t t = f->timeline + 1; t <= f->timeline + PG_TIMELINES_AHEAD; t++) {
-        char path[PATH_MAX_HERE];
-        char name[PG_SEGMENT_NAME_MAX];
         struct pg_facts of_t = {0};
 
-        pg_segment_name(t, last, segment_bytes, name);
-        (void)snprintf(path, sizeof path, "%s/pg_wal/%s", pgdata, name);
-        if (access(path, F_OK) != 0) {
+        if (!has_segment(pgdata, t, last, segment_bytes)) {
             continue;
         }
         pg_history_read(pgdata, t, &of_t);

@@ -57,4 +57,10 @@ void pg_history_forget(struct postgres *pg, uint32_t timeline, uint32_t known);
 uint32_t
 pg_history_timeline_of_wal(const char *pgdata, const struct pg_facts *f, uint64_t segment_bytes);
 
+/* The standby receives that timeline, and has skipped the segment in which the timeline begins. */
+bool pg_history_has_gap(const char *pgdata,
+                        uint32_t timeline,
+                        const struct pg_facts *f,
+                        uint64_t segment_bytes);
+
 #endif
