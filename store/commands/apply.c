@@ -677,6 +677,8 @@ apply_position(struct state *s, const struct command *c)
         return HA_EREFUSED;
     }
     position_raise(s, c->position.lsn, c->position.is_required);
+    position_confirm(s, c->position.confirmed_lsn);
+    s->position.has_writer_lost_wal |= s->level >= LEVEL_CONFIRMED && c->position.has_lost_wal;
     return HA_OK;
 }
 

@@ -307,6 +307,7 @@ check_ledger(const struct state *before, const struct state *after)
                "INV-10: the timeline of a reign stays what it is");
         ENSURE(after->era != before->era ||
                    (after->position.written_lsn >= before->position.written_lsn &&
+                    after->position.confirmed_lsn >= before->position.confirmed_lsn &&
                     after->position.required_lsn >= before->position.required_lsn),
                "S2: only an operator lowers the position of a timeline");
     } else {

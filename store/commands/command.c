@@ -249,6 +249,10 @@ position_fields(struct codec io, struct command *c)
     codec_u64(io, &c->position.lsn);
     codec_u32(io, &c->position.timeline);
     codec_bool(io, &c->position.is_required);
+    if (c->level >= LEVEL_CONFIRMED) {
+        codec_u64(io, &c->position.confirmed_lsn);
+        codec_bool(io, &c->position.has_lost_wal);
+    }
 }
 
 static void

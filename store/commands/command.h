@@ -187,8 +187,10 @@ struct command {
             uint64_t reign; /* the newest */
             uint64_t sysid;
             uint64_t lsn;
+            uint64_t confirmed_lsn; /* from level 9 on */
             uint32_t timeline;
             bool is_required;
+            bool has_lost_wal; /* from level 9 on; only the timeline's writer says so */
         } position;
         struct {
             uint64_t reign; /* these three as in the state that the proposer saw */

@@ -238,6 +238,10 @@ later_level_fields(struct codec io,
     if (s->level >= LEVEL_ENVIRONMENT) {
         environment_fields(io, s);
     }
+    if (s->level >= LEVEL_CONFIRMED) {
+        codec_u64(io, &s->position.confirmed_lsn);
+        codec_bool(io, &s->position.has_writer_lost_wal);
+    }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {
         codec_u64(io, &s->next_said);

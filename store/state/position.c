@@ -22,6 +22,16 @@ position_raise(struct state *s, uint64_t lsn, bool is_required)
 }
 
 void
+position_confirm(struct state *s, uint64_t lsn)
+{
+    struct position *p = &s->position;
+
+    if (s->level >= LEVEL_CONFIRMED && lsn > p->confirmed_lsn && lsn <= p->written_lsn) {
+        p->confirmed_lsn = lsn;
+    }
+}
+
+void
 position_begin(struct state *s, uint64_t lsn)
 {
     s->position = (struct position){0};

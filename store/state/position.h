@@ -14,6 +14,9 @@
 /* The WAL reaches so far; `is_required`: and the next primary must have all of that. */
 void position_raise(struct state *s, uint64_t lsn, bool is_required);
 
+/* Synchronous commits may have been acknowledged up to there. */
+void position_confirm(struct state *s, uint64_t lsn);
+
 /* Another timeline is the newest, or an operator has given up what is missing of this one. */
 void position_begin(struct state *s, uint64_t lsn);
 

@@ -166,6 +166,9 @@ struct position {
     /* The newest reign is not opened with a fork before this. After the governor has given up a
      * timeline, it is where that timeline began. */
     uint64_t appointed_lsn;
+    /* From level 9 on: */
+    uint64_t confirmed_lsn;   /* standbys have confirmed synchronous commits so far */
+    bool has_writer_lost_wal; /* so the end of its WAL proves nothing, also after a restart */
 };
 
 /* The cluster's role between two sites: see site.h. All zero where it has never followed. */

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/failover/governor_sync.h"
 #include "agent/core/replication/copies.h"
 #include "agent/core/replication/max_lag.h"
 #include "agent/core/replication/rejoin.h"
@@ -44,6 +45,18 @@ has_holder_shrunk(const struct core *core)
            holder->pg.lsn < s->position.appointed_lsn;
 }
 
+/* Only a frozen standby has said all that it has. A successor fetches what others have more. */
+static bool
+is_confirmed_position_lost(const struct core *core, const struct candidate *to)
+{
+    struct candidate all[HA_MEMBER_SLOTS];
+    const uint64_t confirmed = core->state.position.confirmed_lsn;
+
+    return to != NULL && candidate_is_frozen(core, to) && loss_own_lsn(core, to) < confirmed &&
+           loss_own_lsn(core, copies_fullest(core, all, candidates_list_all(core, all), to)) <
+               confirmed;
+}
+
 bool
 loss_lacks_confirmed_wal(const struct core *core, const struct candidate *to)
 {
@@ -54,7 +67,9 @@ loss_lacks_confirmed_wal(const struct core *core, const struct candidate *to)
                            : has_holder_shrunk(core) ? s->position.appointed_lsn
                                                      : 0;
 
-    return s->sync_count != 0 && least != 0 && (to == NULL || governor_mile_lsn(core, to) < least);
+    return s->sync_count != 0 &&
+           ((least != 0 && (to == NULL || governor_mile_lsn(core, to) < least)) ||
+            is_confirmed_position_lost(core, to));
 }
 
 uint64_t

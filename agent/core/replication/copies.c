@@ -104,6 +104,9 @@ copies_has_writer_lost_wal(const struct core *core)
     const struct member *m = row == NULL ? NULL : state_member_at(s, row->holder_address);
     const struct peer_view *p = m == NULL ? NULL : core_peer(core, m->id);
 
+    if (s->position.has_writer_lost_wal) {
+        return true;
+    }
     if (m != NULL && m->id == core->durable.id) {
         return core->whole.lacking_reign == s->opened_reign;
     }

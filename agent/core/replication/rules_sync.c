@@ -95,6 +95,17 @@ note_streaming(struct core *core, const struct member *m)
     }
 }
 
+/* INV-9 covers such a position as it covers a commit. A restart takes a torn record from a standby,
+ * so only the end of a record counts. */
+static void
+note_confirmed(struct core *core, uint64_t lsn)
+{
+    if (lsn > core->sync.confirmed_lsn && pg_lsn_ends_record(lsn) && core->sync.is_guaranteed &&
+        sync_is_applied(core) && n_beyond(core, lsn) >= core->sync.told.count) {
+        core->sync.confirmed_lsn = lsn;
+    }
+}
+
 void
 sync_on_facts(struct core *core, const struct pg_sync *seen)
 {
@@ -112,6 +123,7 @@ sync_on_facts(struct core *core, const struct pg_sync *seen)
 
         if (m != NULL) {
             note_streaming(core, m);
+            note_confirmed(core, seen->standbys[i].flush_lsn);
         }
     }
 }
@@ -536,6 +548,7 @@ rules_sync(struct core *core, struct effect_list *fx)
         core->sync.n_streaming = 0;
         core->sync.seen.n = 0; /* what was seen of it in another role, or before its end, is old */
         core->sync.seen.lsn = 0;
+        core->sync.confirmed_lsn = 0;
         core->sync.n_applied = 0;
         core->sync.barrier = 0;
         core->sync.override = SYNC_OVERRIDE_NONE; /* the gate guards what a restart recovers */

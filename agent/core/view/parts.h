@@ -361,9 +361,10 @@ struct sync_part {
     bool is_guaranteed;  /* as the fence knows it, */
     uint64_t fence_from; /* and the versions of the rules whose standbys it knows */
     uint64_t fence_to;
-    uint8_t override;  /* enum sync_override, until standbys have what it let through */
-    uint8_t n_own;     /* looks at a server that goes by the own rule again */
-    uint64_t owed_lsn; /* what they must have; 0 = not known yet */
+    uint8_t override;       /* enum sync_override, until standbys have what it let through */
+    uint8_t n_own;          /* looks at a server that goes by the own rule again */
+    uint64_t owed_lsn;      /* what they must have; 0 = not known yet */
+    uint64_t confirmed_lsn; /* a commit that ends here could be acknowledged; 0 = not known */
 };
 
 /* A major upgrade. The numbers name the attempt for which this agent has done something. */
@@ -411,6 +412,15 @@ struct mile {
     struct mono replayed_at; /* replay last moved, since the newest piece; 0 = none has come */
     uint64_t replay_lsn;
     uint64_t told_reign;
+};
+
+/* The end of the own standby's WAL. */
+struct torn {
+    uint32_t timeline;
+    uint64_t lsn;              /* the end that is being read, or was read */
+    uint64_t whole_lsn;        /* 0 = it is being read */
+    uint32_t voided_up_to;     /* no fork up to that timeline's has a torn record left */
+    struct mono at_fork_since; /* nothing keeps replay from the next timeline; 0 = something does */
 };
 
 /* The Raft leader waits for the last mile. */

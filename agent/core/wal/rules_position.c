@@ -18,6 +18,22 @@
 
 /* ---- the record ---- */
 
+static uint64_t
+confirmed_lsn(const struct core *core)
+{
+    return core->state.level >= LEVEL_CONFIRMED ? core->sync.confirmed_lsn : 0;
+}
+
+/* Once this member has fetched a standby's WAL, nothing else shows that it had written more. */
+static bool
+owes_loss(const struct core *core)
+{
+    const struct state *s = &core->state;
+
+    return s->level >= LEVEL_CONFIRMED && core->whole.lacking_reign == s->opened_reign &&
+           !core_is_holder(core) && !s->position.has_writer_lost_wal;
+}
+
 static void
 propose(struct core *core, struct effect_list *fx, uint64_t lsn, bool is_required)
 {
@@ -26,8 +42,10 @@ propose(struct core *core, struct effect_list *fx, uint64_t lsn, bool is_require
     c.position.reign = core->state.reign;
     c.position.sysid = core->state.sysid;
     c.position.timeline = core->state.timeline;
-    c.position.lsn = lsn;
+    c.position.confirmed_lsn = confirmed_lsn(core);
+    c.position.lsn = lsn > c.position.confirmed_lsn ? lsn : c.position.confirmed_lsn;
     c.position.is_required = is_required;
+    c.position.has_lost_wal = owes_loss(core);
     if (effect_propose(core, fx, &c)) {
         core->position.proposed_at = core->now;
     }
@@ -162,10 +180,12 @@ record_as_primary(struct core *core, struct effect_list *fx)
     struct position_part *p = &core->position;
     const bool is_exposed =
         is_one_late(core) || writes_alone(core) || has_majority_without_standbys(core);
+    const bool is_news = core->pg.lsn > written ||
+                         (is_exposed && confirmed_lsn(core) > core->state.position.confirmed_lsn);
 
     p->behind &= set;
     p->first_lsn = p->first_lsn != 0 ? p->first_lsn : core->pg.lsn;
-    if (core->pg.lsn <= written || mono_sub(core->now, p->proposed_at) < EVERY_MS ||
+    if (!is_news || mono_sub(core->now, p->proposed_at) < EVERY_MS ||
         (written != 0 && mono_sub(core->now, core->reign_seen_at) < EVERY_MS)) {
         return;
     }
@@ -194,6 +214,8 @@ rules_position(struct core *core, struct effect_list *fx)
     } else if (core->pg.run == PG_RUN_UP && !core->pg.is_in_recovery && core_has_lease(core) &&
                writes_the_timeline(core, core->pg.timeline)) {
         record_as_primary(core, fx);
+    } else if (owes_loss(core)) {
+        propose(core, fx, core->state.position.written_lsn, false);
     } else if (core->raft.is_ready && core->governor_rule == RULE_LAGS_TOO_MUCH &&
                max_lag_written_lsn(core) > core->state.position.written_lsn) {
         propose(core, fx, max_lag_written_lsn(core), false); /* the next leader may not know it */

@@ -151,6 +151,8 @@ judge(struct core *core, struct effect_list *fx, const struct others *o, struct 
         note_lack(core, fx, "they are of an older timeline");
     } else if (own.end_lsn != 0 && why_short(core, o, own) != NULL) {
         note_lack(core, fx, why_short(core, o, own));
+    } else if (core->state.position.has_writer_lost_wal) {
+        note_lack(core, fx, "an earlier start has found that");
     }
     return core->whole.lacking_reign == core->state.opened_reign;
 }
