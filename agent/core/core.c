@@ -52,6 +52,7 @@
 #include "agent/core/wal/rules_digest.h"
 #include "agent/core/wal/rules_mile.h"
 #include "agent/core/wal/rules_position.h"
+#include "agent/core/wal/rules_torn.h"
 #include "agent/core/wal/rules_unasked.h"
 #include "agent/core/wal/rules_whole.h"
 #include "base/require.h"
@@ -428,6 +429,7 @@ take_event(struct core *core, const struct event *event, struct effect_list *fx)
         lease_on_death(core, fx, &event->death);
         break;
     case EVENT_MILE:
+        torn_on_result(core, &event->mile);
         mile_on_result(core, fx, &event->mile);
         break;
     case EVENT_HOST_PROBED:

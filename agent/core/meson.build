@@ -102,6 +102,7 @@ core_lib = static_library('core',
   'wal/rules_digest.c',
   'wal/rules_mile.c',
   'wal/rules_position.c',
+  'wal/rules_torn.c',
   'wal/rules_unasked.c',
   'wal/rules_whole.c',
   dependencies: [gateway_plan_dep, store_dep])

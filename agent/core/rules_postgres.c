@@ -29,6 +29,7 @@
 #include "agent/core/view/readers.h"
 #include "agent/core/view/server.h"
 #include "agent/core/wal/rules_mile.h"
+#include "agent/core/wal/rules_torn.h"
 #include "agent/core/wal/rules_whole.h"
 #include "base/err.h"
 
@@ -47,6 +48,9 @@ postgres_on_facts(struct core *core, struct effect_list *fx, const struct pg_fac
         server_on_stopped(core);
         sick_on_stopped(core);
         standby_on_stopped(core);
+    }
+    if (run != PG_RUN_STOPPED && facts->run == PG_RUN_STOPPED) {
+        torn_on_stopped(core);
     }
     if (run == PG_RUN_UP && facts->run != PG_RUN_UP) {
         sick_on_end(core);

@@ -18,6 +18,7 @@
 #include "agent/core/view/readers.h"
 #include "agent/core/view/tags.h"
 #include "agent/core/wal/rules_digest.h"
+#include "agent/core/wal/rules_torn.h"
 #include "base/beat.h"
 #include "base/next_level.h"
 #include "base/require.h"
@@ -211,6 +212,7 @@ fill(const struct core *core, struct status *st)
     }
     st->mile_order = core->mile_wait.order;
     st->mile_taken = core->mile.taken;
+    st->whole_lsn = torn_whole_lsn(core);
     fill_damage(core, st);
     fill_reach(core, st);
 }

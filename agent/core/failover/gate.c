@@ -145,7 +145,8 @@ gate_check(const struct core *core, const struct candidate *to)
         v.rule = RULE_COMMITTED_ALONE;
         return v;
     }
-    if (loss_lacks_confirmed_wal(core, to)) {
+    if (loss_lacks_confirmed_wal(core, to) ||
+        (s->sync_count != 0 && own < s->position.confirmed_lsn)) {
         v.rule = RULE_CONFIRMED_WAL_LOST;
         return v;
     }
@@ -205,7 +206,8 @@ gate_explain(struct core *core,
     governor_name_member(core, to->member->id);
 }
 
-/* At the end of a page only what some standby has replayed is known to be whole. */
+/* At the end of a page, the standby says where its last whole record ends. Of a standby that does
+ * not, only what some standby has replayed is known to be whole. */
 uint64_t
 governor_whole_lsn(const struct core *core, const struct candidate *to)
 {
@@ -213,7 +215,8 @@ governor_whole_lsn(const struct core *core, const struct candidate *to)
     const struct state *s = &core->state;
     const struct pg_facts *pg = &to->status->pg;
     const uint64_t own = governor_mile_lsn(core, to);
-    uint64_t whole = pg->replay_lsn;
+    uint64_t whole =
+        to->status->whole_lsn > pg->replay_lsn ? to->status->whole_lsn : pg->replay_lsn;
 
     if (s->opened_reign == 0 || s->site.follows_from != 0 || to->unfit != NULL) {
         return 0;

@@ -9,10 +9,8 @@
 #include <stddef.h>
 #include <string.h>
 
-/* The first reign on record whose timeline is newer than t: where t was left. Right only when t
- * itself is on record, for then all that came after it are. */
-static const struct reign_row *
-next_reign(const struct state *s, uint32_t t)
+const struct reign_row *
+rejoin_next_reign(const struct state *s, uint32_t t)
 {
     const struct reign_row *next = NULL;
 
@@ -77,7 +75,7 @@ left(const struct pg_facts *pg, bool was_primary)
 static enum rejoin_verdict
 judge_older(const struct state *s, const struct pg_facts *pg, bool was_primary, const char **why)
 {
-    const struct reign_row *next = next_reign(s, pg->control_timeline);
+    const struct reign_row *next = rejoin_next_reign(s, pg->control_timeline);
 
     REQUIRE(rejoin_is_of_ledger(s, pg->control_timeline, pg->lineage),
             "INV-10: the fork of a timeline is known only if that one is on record");
@@ -167,7 +165,7 @@ rejoin_has_diverged(const struct state *s, const struct pg_facts *pg)
     if (!rejoin_is_of_ledger(s, pg->timeline, pg->lineage)) {
         return true;
     }
-    next = next_reign(s, pg->timeline);
+    next = rejoin_next_reign(s, pg->timeline);
     return next != NULL && pg->lsn > next->fork_lsn;
 }
 
@@ -209,7 +207,8 @@ rejoin_shared_lsn(const struct state *s, const struct pg_facts *pg)
 {
     const uint32_t timeline = rejoin_timeline(s, pg);
     const bool is_recorded = rejoin_is_of_ledger(s, timeline, pg->lineage);
-    const struct reign_row *next = next_reign(s, is_recorded ? timeline : pg->timeline_before);
+    const struct reign_row *next =
+        rejoin_next_reign(s, is_recorded ? timeline : pg->timeline_before);
     const uint64_t own = is_recorded ? rejoin_lsn(pg) : pg->fork_lsn;
 
     return next != NULL && next->fork_lsn < own ? next->fork_lsn : own;

@@ -47,4 +47,8 @@ bool rejoin_was_started_by_hand(const struct state *s, const struct pg_facts *pg
 /* Stopped data whose WAL does not continue the cluster's, whatever position it has reached. */
 bool rejoin_was_reset(const struct state *s, const struct pg_facts *pg);
 
+/* The first reign on record whose timeline is newer than t: where t was left. Right only when t
+ * itself is on record, for then all that came after it are. */
+const struct reign_row *rejoin_next_reign(const struct state *s, uint32_t t);
+
 #endif

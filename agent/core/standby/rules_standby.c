@@ -22,6 +22,7 @@
 #include "agent/core/view/readers.h"
 #include "agent/core/view/server.h"
 #include "agent/core/wal/rules_mile.h"
+#include "agent/core/wal/rules_torn.h"
 #include "agent/core/wal/rules_unasked.h"
 #include "agent/core/wal/rules_whole.h"
 #include "base/require.h"
@@ -132,7 +133,7 @@ standby_stopped(struct core *core, struct effect_list *fx)
         if (rebuild_is_due(core)) {
             rebuild_put_off(core, fx);
         }
-        if (!whole_allows_standby(core, fx)) {
+        if (!whole_allows_standby(core, fx) || (from != NULL && !torn_allows_stream(core, fx))) {
             break;
         }
         if (core->server.start_failures >= START_FAILURES_MAX) {
@@ -218,6 +219,9 @@ freeze(struct core *core, struct effect_list *fx, const struct status *d)
         durable_freeze(core, core->state.sync_epoch);
         return;
     }
+    if (!torn_is_read(core, fx)) {
+        return;
+    }
     core->standby.frozen_reign = core->state.reign;
     core_explain(core, fx, RULE_FROZEN);
 }
@@ -259,7 +263,7 @@ is_ahead_of_leader(const struct core *core)
 static void
 note_unstreamed(struct core *core, struct effect_list *fx, bool follows_primary)
 {
-    REQUIRE(!mile_has_diverged(core),
+    REQUIRE(!torn_has_diverged(core),
             "INV-10: only data of the cluster's history wait for a stream");
     if (core->pg.replay != PG_REPLAY_RUNS || core->pg.replay_lsn != core->standby.replay_lsn) {
         core->standby.replay_lsn = core->pg.replay_lsn;
@@ -383,7 +387,7 @@ follow(struct core *core, struct effect_list *fx)
     const char *from = upstream(core);
 
     core->standby.frozen_reign = 0;
-    if (mile_has_diverged(core)) {
+    if (torn_has_diverged(core)) {
         if (from != NULL && core->survey.obstacle[0] != 0) {
             survey_explain_obstacle(core, fx);
         } else {
@@ -411,6 +415,9 @@ follow(struct core *core, struct effect_list *fx)
         core_explain(core, fx, RULE_AWAITS_PRIMARYS_AGENT);
         return;
     }
+    if (!torn_allows_stream(core, fx)) {
+        return;
+    }
     const char *source = core_is_standby_leader(core) ? from : cascade_source(core, from);
 
     if (strcmp(core->pg.upstream, source) != 0) {
@@ -436,7 +443,7 @@ follow(struct core *core, struct effect_list *fx)
 static bool
 must_stop(struct core *core, struct effect_list *fx)
 {
-    const bool has_diverged = mile_has_diverged(core);
+    const bool has_diverged = torn_has_diverged(core);
     const char *why = has_diverged ? DIVERGED : due_why(core);
 
     REQUIRE(rebuild_sees_primary(core),
@@ -465,7 +472,7 @@ must_stop(struct core *core, struct effect_list *fx)
 static bool
 leaves_other_history(struct core *core, struct effect_list *fx)
 {
-    if (core->pg.upstream[0] != 0 && mile_has_diverged(core)) {
+    if (core->pg.upstream[0] != 0 && torn_has_diverged(core)) {
         core_explain(core, fx, RULE_DISCONNECTING, core->pg.upstream, DIVERGED);
         (void)effect_pg(core, fx, PG_OP_FOLLOW, "");
     } else if (core->durable.parted_lsn != 0) {
@@ -496,7 +503,7 @@ standby_up(struct core *core, struct effect_list *fx)
         effect_pg_kill(core, fx, "its data directory is gone");
         return;
     }
-    if (leaves_other_history(core, fx)) {
+    if (leaves_other_history(core, fx) || (torn_has_diverged(core) && !torn_is_read(core, fx))) {
         return;
     }
     if (upstream(core) != NULL && rebuild_sees_primary(core) && must_stop(core, fx)) {

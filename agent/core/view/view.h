@@ -182,6 +182,7 @@ struct core {
     struct leadership leadership; /* governor_leader.c */
     struct standstill standstill;
     struct mile mile;
+    struct torn torn;
     struct mile_wait mile_wait; /* governor_mile.c */
     struct copy copies[HA_MEMBER_SLOTS];
     struct replayed replayed[HA_MEMBER_SLOTS]; /* copies.c */

@@ -35,6 +35,16 @@ begin_job(struct core *core, struct effect_list *fx, struct mile_job job)
     effect_push(fx, EFFECT_PG_MILE)->pg_mile = job;
 }
 
+bool
+mile_try_job(struct core *core, struct effect_list *fx, struct mile_job job)
+{
+    if (core->mile.job != MILE_JOB_NONE) {
+        return false;
+    }
+    begin_job(core, fx, job);
+    return true;
+}
+
 /* ---- the source ---- */
 
 static bool

@@ -37,4 +37,7 @@ const struct wal_digest *
 mile_digest(struct core *core, struct effect_list *fx, uint32_t timeline, uint64_t lsn);
 void mile_forget_digest(struct core *core);
 
+/* Begins a job on pg_wal for other rules, unless one is under way. */
+bool mile_try_job(struct core *core, struct effect_list *fx, struct mile_job job);
+
 #endif

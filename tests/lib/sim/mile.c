@@ -29,6 +29,10 @@ mile_begin_job(struct sim_node *n, const struct mile_job *job)
 
     n->mile.job = *job;
     n->mile.asked_at = sim->now;
+    if (job->kind == MILE_JOB_TAIL || job->kind == MILE_JOB_VOID) { /* a few cached pages */
+        agent_push(n, SIM_MILE, 0, 0);
+        return;
+    }
     if (job->kind == MILE_JOB_WRITE) {
         memcpy(&n->mile.branch, job->bytes, sizeof n->mile.branch);
         if (n->pg.upstream[0] != 0 || n->pg.op != PG_OP_NONE) {
@@ -119,6 +123,13 @@ mile_end_job(struct sim_node *n)
         e.mile = (struct mile_result){.end_lsn = recoverable_end(n, job->from_lsn)};
     } else if (job->kind == MILE_JOB_DIGEST) {
         e.mile = (struct mile_result){.crc = digest_at(n, job->to_lsn)};
+    } else if (job->kind == MILE_JOB_TAIL) {
+        e.mile.rc = n->pg.is_damaged ? HA_ECORRUPT : HA_OK;
+        e.mile.end_lsn = n->pg.is_torn ? n->pg.lsn : job->to_lsn;
+    } else if (job->kind == MILE_JOB_VOID) {
+        e.mile.rc = HA_OK;
+        n->pg.is_voided |=
+            job->from_lsn == n->pg.lsn && job->timeline == timeline_of(n, n->pg.branch);
     } else if (n->mile.fails == job->kind || (!n->sim->is_calm && sim_below(n->sim, 20) == 0)) {
         sim_trace(n->sim, n, "job %u of the last mile fails", job->kind);
     } else if (job->kind == MILE_JOB_WRITE) {
@@ -149,6 +160,10 @@ mile_check_stream(struct sim_node *n, const struct sim_node *up)
         !postgres_is_prefix(n->sim, up->pg.branch, up->pg.lsn, own.branch, own.lsn)) {
         sim_violation(n->sim, n, "streams although its last mile is of another history");
     }
+    if (n->pg.is_torn && !n->pg.is_voided && up->pg.branch != n->pg.branch) {
+        sim_violation(n->sim, n, "asks for a new timeline behind a torn record");
+    }
+    n->pg.is_torn = n->pg.is_voided = false;
 }
 
 void

@@ -137,7 +137,7 @@ postgres_lose_wal(struct sim_node *n, uint64_t bytes)
             "a stopped server loses WAL of its own branch");
     n->pg.lsn -= bytes;
     n->pg.checkpoint_lsn = n->pg.checkpoint_lsn < n->pg.lsn ? n->pg.checkpoint_lsn : n->pg.lsn;
-    n->sim->commits.has_lost_wal = true;
+    n->sim->commits.has_lost_wal = n->sim->commits.has_lied[n->self] = true;
 }
 
 void
@@ -227,7 +227,8 @@ end_at_damage(struct sim_node *n)
     if (damaged_bytes(n) != 0 && core_is_holder(&n->core) && !core_is_stopping(&n->core)) {
         n->pg.lsn -= DAMAGED_BYTES;
         n->pg.given.lsn = 0;
-        n->sim->commits.has_lost_wal = true;
+        n->pg.is_torn = false;
+        n->sim->commits.has_lost_wal = n->sim->commits.has_lied[n->self] = true;
     }
     n->pg.is_damaged = false;
 }
@@ -267,7 +268,9 @@ postgres_facts(const struct sim_node *n, struct pg_facts *f)
     }
     memcpy(f->upstream, pg->upstream, sizeof f->upstream);
     f->timeline = branch_of(n)->timeline;
-    f->lsn = pg->lsn;
+    f->lsn = pg->is_torn && pg->run == PG_RUN_UP
+                 ? (pg->lsn / PG_LSN_PAGE_BYTES + 1) * PG_LSN_PAGE_BYTES
+                 : pg->lsn;
     f->replay_lsn = pg->is_in_recovery ? pg->lsn - pg->unreplayed - damaged_bytes(n) : 0;
     f->waits_for_wal = pg->waits_for_wal;
     f->misses_wal = pg->misses_wal;
@@ -593,7 +596,7 @@ end_promote(struct sim_node *n)
     const uint32_t number = pg->promote_to > timeline ? pg->promote_to : timeline + 1;
 
     end_at_damage(n);
-    pg->is_paused = false;
+    pg->is_paused = pg->is_torn = false;
     pg->given.lsn = 0; /* at worst recovery has read ahead, and ends where it saw the end */
     pg->branch = branch_make(n->sim, number, pg->branch, pg->lsn);
     pg->is_in_recovery = false;

@@ -207,7 +207,9 @@ struct sim_pg {
     int64_t delayed_at;  /* it lost its stream: with a delay it asks for none for so long */
     bool has_unread_wal; /* and after a start it shows less WAL than it has */
     uint64_t unreplayed; /* of the WAL that a standby has */
-    bool is_damaged;     /* its replay trails, and never passes the newest records that it has */
+    bool is_torn;    /* behind its last record it has a part of one, up to the end of the page */
+    bool is_voided;  /* and its recovery can give that part up */
+    bool is_damaged; /* its replay trails, and never passes the newest records that it has */
     /* The last mile lies in pg_wal up to here, and is not replayed yet; 0 = none does. */
     struct sim_place given;
 };
@@ -424,9 +426,10 @@ struct sim_commits {
     uint64_t opened_reign;     /* the newest, as far as anybody has applied */
     struct sim_place promised; /* an agent has said that the next reign will have it, */
     uint64_t promised_reign;
-    const char *promised_by; /* in these words */
-    bool has_lost_wal;       /* a member has lost WAL that it had synced */
-    bool has_bad_storage;    /* so that only the ledger of tests/sim/storage.c knows what is owed */
+    const char *promised_by;      /* in these words */
+    bool has_lost_wal;            /* a member has lost WAL that it had synced, */
+    bool has_lied[SIM_NODES_MAX]; /* and which one */
+    bool has_bad_storage;         /* so that no agent can know all that a primary wrote */
 };
 
 /* Is told of each of these just before the agent acts on it. Any may be NULL. */

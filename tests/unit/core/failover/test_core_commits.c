@@ -465,7 +465,82 @@ a_reign_is_not_opened_on_a_short_fork(void **unused)
     }
 }
 
+static void
+damage_shows_also_where_the_wal_ends_with_a_page(void **unused)
+{
+    (void)unused;
+    begin(3, 1, SYNC_ON, 0);
+    lab_power_off(&lab, 0);
+    lab.nodes[1].pg.is_damaged = lab.nodes[1].pg.is_torn = true;
+    assert_waits(RULE_CONFIRMED_WAL_LOST);
+}
+
+/* The oracle fails a stream behind a torn record that was not voided. */
+static void
+a_torn_record_costs_no_standby_a_restart(void **unused)
+{
+    (void)unused;
+    for (unsigned is_away = 0; is_away < 2; is_away++) {
+        begin(5, 0, SYNC_QUORUM, 0);
+        lab_power_off(&lab, 0);
+        for (unsigned i = 1; i < 5; i++) {
+            lab.nodes[i].pg.is_torn = true;
+        }
+        if (is_away) {
+            lab_power_off(&lab, 4);
+            (void)run_until_successor();
+            lab_power_on(&lab, 4);
+        }
+        assert_nothing_lost();
+        assert_false(lab.sim->has_fired[RULE_STOPS_FOR_REBUILD]);
+        assert_false(lab.sim->has_fired[RULE_WAL_ENDS_SHORT]);
+    }
+}
+
+static void
+a_standby_that_does_not_get_over_a_torn_record_is_restarted(void **unused)
+{
+    (void)unused;
+    begin(3, 0, SYNC_OFF, 0);
+    lab_power_off(&lab, 0);
+    lab.nodes[1].pg.is_torn = lab.nodes[2].pg.is_torn = true;
+    lab.nodes[1].is_stream_cut = lab.nodes[2].is_stream_cut = true;
+    (void)run_until_successor();
+    lab_run(&lab, 5000);
+    assert_true(lab.sim->has_fired[RULE_STOPS_FOR_REBUILD]);
+}
+
 /* ---- synchronous commits ---- */
+
+/* Nobody has run meanwhile who could remember how much the standby had. */
+static void
+a_standby_that_has_lost_confirmed_wal_is_not_promoted(void **unused)
+{
+    (void)unused;
+    for (unsigned i = 0; i < 4; i++) {
+        const bool has_witness = i / 2 != 0;
+
+        begin(3, has_witness, has_witness ? SYNC_ON : SYNC_QUORUM, 0);
+        lab.nodes[2].is_stream_cut = true;
+        const uint64_t kept_lsn = lab.nodes[1].pg.lsn;
+
+        lab_run(&lab, 4000);
+        for (unsigned k = 0; k < 3; k++) {
+            lab_power_off(&lab, k);
+        }
+        postgres_lose_wal(&lab.nodes[1], lab.nodes[1].pg.lsn - kept_lsn);
+        lab.nodes[2].is_stream_cut = false;
+        lab_power_on(&lab, 1);
+        lab_power_on(&lab, 2);
+        assert_waits(RULE_CONFIRMED_WAL_LOST);
+        if (i % 2 == 0) {
+            accept_data_of(1);
+        } else {
+            lab_power_on(&lab, 0);
+            assert_true(lab_run_until_healthy(&lab, -1, LONG_MS));
+        }
+    }
+}
 
 static void
 sync_on_without_a_standby_promotes_none(void **unused)
@@ -568,6 +643,10 @@ main(void)
         TEST(a_successor_whose_wal_is_damaged_gives_way),
         TEST(no_declaration_gives_up_confirmed_wal_that_is_damaged),
         TEST(a_reign_is_not_opened_on_a_short_fork),
+        TEST(damage_shows_also_where_the_wal_ends_with_a_page),
+        TEST(a_torn_record_costs_no_standby_a_restart),
+        TEST(a_standby_that_does_not_get_over_a_torn_record_is_restarted),
+        TEST(a_standby_that_has_lost_confirmed_wal_is_not_promoted),
         TEST(sync_on_without_a_standby_promotes_none),
         TEST(a_second_failure_needs_no_operator_where_nothing_is_lost),
         TEST(remote_apply_does_not_wait_for_ever_for_a_paused_standby),
