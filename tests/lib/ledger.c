@@ -113,6 +113,19 @@ ledger_stopped(struct ledger *ledger, unsigned member)
     }
 }
 
+uint64_t
+ledger_disk_lied(struct ledger *ledger, uint64_t kept_lsn, uint64_t had_lsn, bool is_alone)
+{
+    uint64_t owed_lsn = 0;
+
+    for (struct entry *e = ledger->entries; e < ledger->entries + ledger->n; e++) {
+        e->is_lost |= e >= ledger->entries + ledger->n_earlier && (!e->is_known || is_alone) &&
+                      e->commit.lsn > kept_lsn && e->commit.lsn <= had_lsn;
+        owed_lsn = e->is_lost ? owed_lsn : e->commit.lsn;
+    }
+    return owed_lsn;
+}
+
 /* Whoever agrees to a loss that is described without a figure agrees to any. */
 static uint64_t
 bytes_in(const char *printed)

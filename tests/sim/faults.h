@@ -140,6 +140,9 @@ void meddler_tidy_up(struct sim *sim);
 /* From now on the ledger judges every change of the primary. */
 void outsider_start(struct sim *sim);
 
+/* A disk has lost the WAL between those positions: ledger_disk_lied(). */
+void outsider_on_lie(struct sim *sim, uint64_t kept_lsn, uint64_t had_lsn);
+
 /* ---- operator.c ---- */
 
 struct standing {

@@ -222,7 +222,7 @@ run_one(const struct options *o, uint64_t seed, struct result *r)
     if (o->has_commands) {
         listing_plan(sim);
     }
-    if (!o->has_site && !o->has_bad_storage) {
+    if (!o->has_site) {
         outsider_start(sim);
     }
     for (unsigned i = 0; o->has_short_lease && i < sim->n; i++) {

@@ -127,13 +127,17 @@ deal(struct sim_node *n, enum blow blow)
     const uint64_t bytes = drawn < room ? drawn : room;
 
     sim_trace(sim, n, "---- %s", BLOWS[blow]);
-    sim->commits.has_lost_wal = sim->commits.has_bad_storage = true;
+    sim->commits.has_lost_wal = sim->commits.has_lied[n->self] = sim->commits.has_bad_storage =
+        true;
     if (blow == BLOW_OLD_DATA || blow == BLOW_OLD_MACHINE || blow == BLOW_BY_HAND) {
         postgres_restore(n, &ledger.old_data);
     }
     if (blow == BLOW_OLD_STATE || blow == BLOW_OLD_MACHINE) {
         restore_state(n);
     }
+    const bool loses_end = blow == BLOW_LOST_END || blow == BLOW_BAD_WAL_PAGE || blow == BLOW_RESET;
+
+    outsider_on_lie(sim, loses_end ? end_lsn - bytes : n->pg.lsn, end_lsn);
     if (blow == BLOW_LOST_END || (blow == BLOW_RESET && n->pg.data != PG_DATA_PRIMARY)) {
         postgres_lose_wal(n, bytes);
     } else if (blow == BLOW_RESET) {
@@ -168,10 +172,12 @@ note_copies(const struct sim_node *victim)
 bool
 storage_run(struct sim *sim)
 {
-    static const struct sim_observer OBSERVER = {.on_replace = on_replace};
+    static struct sim_observer observer;
     const enum blow blow = (enum blow)(sim->seed / 2 % BLOW_COUNT);
 
-    sim->observer = &OBSERVER;
+    observer = *sim->observer;
+    observer.on_replace = on_replace;
+    sim->observer = &observer;
     let_pass(sim, 15 * SECOND);
     struct sim_node *victim = &sim->nodes[sim_below(sim, 3) == 0];
 

@@ -374,7 +374,7 @@ check_synchronous(struct sim_node *n, const struct state *s)
     const struct sim *sim = n->sim;
 
     if (sim->acked_reign <= s->reign && sim->sync_count_of[s->reign] != 0 &&
-        sim->sync_ack.lsn != 0 && !sim->commits.has_bad_storage &&
+        sim->sync_ack.lsn != 0 &&
         !postgres_is_prefix(
             sim, n->pg.branch, n->pg.lsn, sim->sync_ack.branch, sim->sync_ack.lsn)) {
         sim_violation(n->sim, n, "INV-9: is promoted without a write that was acknowledged");

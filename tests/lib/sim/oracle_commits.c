@@ -176,8 +176,7 @@ commits_on_appoint(struct sim_node *governor, const struct command *command)
         check_grace(governor, to);
     }
     sim->commits.owed = newest_in(sim, s, (struct sim_place){to->pg.branch, to->pg.lsn});
-    /* Where a page ends, nobody can tell how much of the WAL before it is whole records. */
-    sim->commits.owed_by = to->pg.lsn % 8192 > 40 ? to->core.durable.id : 0;
+    sim->commits.owed_by = to->core.durable.id;
     sim->commits.owed_reign = command->appoint.reign;
 }
 

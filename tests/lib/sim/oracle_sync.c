@@ -17,7 +17,7 @@ member_node(struct sim *sim, const struct member *m)
 }
 
 /* Of those that a choice asks, how many do not have the newest write that was acknowledged. As many
- * as are heard must never lie among them. */
+ * as are heard must never lie among them. What a disk has lost later is judged at the promotion. */
 void
 oracle_check_known(struct sim_node *n)
 {
@@ -26,15 +26,15 @@ oracle_check_known(struct sim_node *n)
     const uint64_t alive = sync_alive(r);
     unsigned n_missing = 0;
 
-    if (r->sync_count == 0 || sim->sync_ack.lsn == 0 || sim->commits.has_lost_wal) {
+    if (r->sync_count == 0 || sim->sync_ack.lsn == 0) {
         return;
     }
     for (size_t i = 0; i < state_slots(r); i++) {
         const struct sim_node *m = (alive >> i & 1) != 0 ? member_node(sim, &r->members[i]) : NULL;
 
-        n_missing +=
-            m != NULL && !postgres_is_prefix(
-                             sim, m->pg.branch, m->pg.lsn, sim->sync_ack.branch, sim->sync_ack.lsn);
+        n_missing += m != NULL && !sim->commits.has_lied[m->self] &&
+                     !postgres_is_prefix(
+                         sim, m->pg.branch, m->pg.lsn, sim->sync_ack.branch, sim->sync_ack.lsn);
     }
     if (n_missing >= sync_heard_needed(r)) {
         sim_violation(sim,
