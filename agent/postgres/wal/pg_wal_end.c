@@ -41,6 +41,7 @@ struct reader {
     const struct pg_wal_pages *pages;
     bool is_loaded;
     struct page_header header;
+    struct page_header newest; /* of the page with the highest position so far */
     uint8_t page[PAGE];
     uint64_t at;           /* the next byte */
     uint64_t previous_lsn; /* of the last whole record; 0 = none was read */
@@ -75,6 +76,8 @@ pg_wal_has_sizes(const uint8_t page[PAGE], uint32_t segment_bytes)
     return memcmp(page + LONG_HEADER_BYTES - sizeof sizes, sizes, sizeof sizes) == 0;
 }
 
+/* A segment behind a fork may be recycled under its own number, and its pages then have the right
+ * addresses. Only their older timeline shows them as stale, to PostgreSQL too. */
 static bool
 load(struct reader *r, uint64_t lsn)
 {
@@ -87,6 +90,10 @@ load(struct reader *r, uint64_t lsn)
         r->is_loaded = r->pages->read(r->pages->data, page_lsn, r->page) &&
                        pg_wal_page_is_at(r->page, page_lsn);
         memcpy(&r->header, r->page, sizeof r->header);
+        if (r->is_loaded && page_lsn > r->newest.lsn) {
+            r->is_loaded = r->header.timeline >= r->newest.timeline;
+            r->newest = r->is_loaded ? r->header : r->newest;
+        }
     }
     return r->is_loaded;
 }
@@ -225,6 +232,7 @@ pg_wal_end(const struct pg_wal_pages *pages, uint64_t record_lsn, uint64_t flush
     if (record_lsn == 0 || record_lsn % 8 != 0) {
         return 0;
     }
+    (void)load(&r, record_lsn); /* for its timeline */
     if (flushed_lsn < record_lsn || !load(&r, flushed_lsn - 1)) {
         flushed_lsn = record_lsn;
     }

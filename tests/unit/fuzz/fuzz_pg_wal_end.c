@@ -56,8 +56,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 
     REQUIRE(pg_wal_whole_end(&pages, RECORD_LSN, received) <= received,
             "no more is whole than was received");
-    REQUIRE(voided == 0 || !read_page(&in, voided, page) || !pg_wal_page_is_at(page, voided),
-            "no page of the WAL is overwritten");
+    REQUIRE(voided % PG_WAL_PAGE_BYTES == 0 && (voided == 0 || voided > RECORD_LSN),
+            "only a page behind the fork is voided");
     fuzz_was_read = end != 0;
     return 0;
 }

@@ -329,6 +329,24 @@ only_a_torn_record_is_voided_and_only_in_the_page_that_it_lacks(void **unused)
         pg_wal_voiding_header(&(struct pg_wal_pages){NULL, read_page, SEGMENT}, fork_lsn, file), 0);
 }
 
+static void
+a_page_of_an_older_timeline_at_the_right_address_is_missing(void **unused)
+{
+    const struct pg_wal_pages pages = {NULL, read_page, SEGMENT};
+    const uint64_t whole = w.lsn;
+    uint8_t header[PG_WAL_HEADER_BYTES];
+
+    (void)unused;
+    wal_writer_add(&w, SEGMENT, false);
+    wal_writer_add(&w, 50, false);
+    for (size_t at = 0; at < SEGMENT; at += PAGE) {
+        bytes[at + 4] = 2; /* the timeline */
+    }
+    assert_int_equal(end_of(0), whole);
+    assert_int_equal(pg_wal_voiding_header(&pages, whole, header), FIRST + SEGMENT);
+    assert_int_equal(header[4], 2);
+}
+
 static uint32_t
 digest_at(uint64_t lsn)
 {
@@ -505,6 +523,7 @@ main(void)
         TEST(a_standby_knows_its_last_whole_record_wherever_a_page_cuts_its_wal),
         TEST(a_damaged_end_is_not_taken_for_a_torn_record),
         TEST(only_a_torn_record_is_voided_and_only_in_the_page_that_it_lacks),
+        TEST(a_page_of_an_older_timeline_at_the_right_address_is_missing),
         TEST(a_digest_depends_on_the_records_before_its_position_alone),
         TEST(a_damaged_record_has_no_digest_and_a_switch_has_one),
         TEST(pieces_complete_a_standby_over_segments_that_it_lacks),
