@@ -136,8 +136,9 @@ deal(struct sim_node *n, enum blow blow)
         restore_state(n);
     }
     const bool loses_end = blow == BLOW_LOST_END || blow == BLOW_BAD_WAL_PAGE || blow == BLOW_RESET;
+    const bool loses_all = blow == BLOW_RESET && n->pg.data == PG_DATA_PRIMARY;
 
-    outsider_on_lie(sim, loses_end ? end_lsn - bytes : n->pg.lsn, end_lsn);
+    outsider_on_lie(sim, loses_all ? 0 : loses_end ? end_lsn - bytes : n->pg.lsn, end_lsn);
     if (blow == BLOW_LOST_END || (blow == BLOW_RESET && n->pg.data != PG_DATA_PRIMARY)) {
         postgres_lose_wal(n, bytes);
     } else if (blow == BLOW_RESET) {
