@@ -5,8 +5,8 @@ import shutil
 
 from baddisk import (CUT_STREAM, ENV, MEND_STREAM, cases, next_page, put_back, reset_wal,
                      take_snapshot, zero)
-from clusters import labs, wait_settled
-from harness import check, only_full, scenario, wait_for
+from clusters import labs, wait_commits, wait_settled
+from harness import check, let_pass, only_full, scenario, wait_for
 from rejoinlab import Since, by_hand, check_same, cluster, fail_over, wait_replayed
 
 
@@ -68,6 +68,28 @@ def loses_wal(run, pages, everybody=False, **env):
 @scenario
 def a_primary_that_lost_the_end_of_its_wal_fetches_it_before_it_writes(run):
     check(loses_wal(run, None).said("rule=841"), "the loss is not said")
+
+
+@scenario
+def a_standby_that_lost_confirmed_wal_waits_for_the_primary(run):
+    """All lose power, so only the log knows what the standby has confirmed."""
+    lab, n1 = shop(run, "auto", nodes=2, witnesses=1, HA_SYNC="on", HA_BOOT_GRACE_MS="1000")
+    _, n2, witness = lab.nodes
+    wait_commits(lab, "held")
+    place = next_page(n1)
+    order(n1, 400)
+    let_pass(3 * labs.stretch())
+    for n in lab.nodes:
+        n.power_off()
+    zero(n2, place, None)
+    logs = [Since(n2), Since(witness)]
+    n2.start()
+    witness.start()
+    wait_for("a decision", lambda: n2.is_writable() or any(x.said("rule=247") for x in logs), 60)
+    check(not n2.is_writable(), f"{n2.name} serves {count(n2)} of 500 orders")
+    wait_for("the way out", lambda: f"hactl accept {n2.name}" in lab.hactl("status").stdout)
+    n1.start()
+    wait_all_have(lab, 500)
 
 
 @only_full

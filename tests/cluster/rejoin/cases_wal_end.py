@@ -1,0 +1,92 @@
+"""A failover is right wherever the WAL ends: the first commit after it is in the standby's files.
+
+HAWSER_WAL_END_SEEDS=A..B gives the sweep other cells.
+"""
+import os
+import shutil
+import time
+
+import clusters
+import lab as labs
+import shipped
+from harness import check, only_full, scenario
+from rejoinlab import Since
+from wal_ends import SEGMENT, Cell, arrange, draw, has_commit
+
+SETTINGS = "autovacuum=off|wal_buffers=64kB|wal_writer_delay=10ms|wal_keep_size=32MB"
+
+
+def cluster(run, has_archive=False):
+    """The lease is the long one, so that only the test makes failovers."""
+    env = {**shipped.starting(3, 0), "POSTGRES_INITDB_ARGS": "--wal-segsize=1",
+           "POSTGRESQL_CONF": SETTINGS, "HA_SHORT_LEASE_MS": "0", "HA_LOG_LEVEL": "info"}
+    if has_archive:
+        archive = f"{run.dir}/archive"
+        os.mkdir(archive)
+        shutil.chown(archive, "postgres")
+        env["POSTGRESQL_CONF"] += (
+            f"|archive_mode=on|restore_command='cp {archive}/%f %p 2>/dev/null'"
+            f"|archive_command='cp %p {archive}/%f.new && mv {archive}/%f.new {archive}/%f'")
+    lab = run.cluster(failover="auto", env=env)
+    lab.primary().sql("CREATE TABLE cells (xid bigint)")
+    return lab
+
+
+def wait_whole(lab):
+    primary = clusters.wait_settled(lab)
+    clusters.wait_commits(lab, "held")
+    return primary
+
+
+def play(run, lab, cell):
+    old = wait_whole(lab)
+    ahead, other = (n for n in lab.nodes if n is not old)
+    logs = {n: Since(n) for n in lab.nodes}
+    check(any(arrange(cell, old, ahead, other) for _ in range(5)), f"{cell} cannot be arranged")
+    if cell.restarts:
+        other.power_off()
+    old.power_off() if cell.death == "power" else old.kill_postmaster()
+    if cell.restarts:
+        other.start()
+    new = lab.wait_primary() if cell.restarts else lab.wait_successor(old)
+    began = time.monotonic()
+    xid = new.sql("INSERT INTO cells VALUES (txid_current()) RETURNING xid", seconds=20)
+    new.power_off()
+    run.note(f"{cell}: a commit after {time.monotonic() - began:.1f} s")
+    check(any(has_commit(n, new, xid) for n in lab.nodes if n is not new),
+          f"{cell}: no standby has the commit")
+    for n in (ahead, other):
+        check(not logs[n].said("PANIC|ev=clone|ev=rewind|ev=postgres_stopped"),
+              f"{cell}: {n.name} has not simply followed")
+    for n in lab.nodes:
+        if not n.init:
+            n.start()
+    check(wait_whole(lab).sql(f"SELECT count(*) FROM cells WHERE xid = {xid}") == "1",
+          f"{cell}: the row is lost")
+    check(not any(log.said("PANIC") for log in logs.values()), f"{cell}: a server has panicked")
+
+
+@scenario
+def a_failover_inside_a_record_loses_no_later_commit(run):
+    lab = cluster(run)
+    play(run, lab, Cell("torn", length=200_000))
+    play(run, lab, Cell("torn", length=16, death="crash"))
+    play(run, lab, Cell("torn", page=1, length=3 * SEGMENT, other="segment", restarts=True))
+
+
+def sweep(run, has_archive):
+    usual = f"{labs.PG_MAJOR * 100}..{labs.PG_MAJOR * 100 + 51}"
+    first, last = map(int, os.environ.get("HAWSER_WAL_END_SEEDS", usual).split(".."))
+    lab = cluster(run, has_archive)
+    for seed in range(first + has_archive, last + 1, 2):
+        play(run, lab, draw(seed))
+
+
+@only_full
+def a_failover_is_right_wherever_the_wal_ends(run):
+    sweep(run, has_archive=False)
+
+
+@only_full
+def a_failover_is_right_wherever_the_wal_ends_with_an_archive(run):
+    sweep(run, has_archive=True)
