@@ -422,12 +422,19 @@ config_read_rows(enum config_rows which, struct config *out, struct err *err)
 
 /* The members are known last of all. */
 static int
-check_sync(const struct declaration *d, struct err *err)
+check_sync(struct core_config *core, struct err *err)
 {
+    struct declaration *d = &core->declaration;
     unsigned n_databases = 0;
 
     for (size_t i = 0; i < d->n_members; i++) {
         n_databases += d->members[i].kind == MEMBER_DATABASE;
+    }
+    /* The survivor of a forced recovery may be listed alone, and must be able to restart. Such a
+     * file founds no cluster, and leaves HA_SYNC as the cluster has it. */
+    if (core->is_joining && d->sync >= SYNC_QUORUM && n_databases < 2) {
+        *d = sync_suspended(d);
+        core->unset |= PINS_OF_SYNC;
     }
     if (d->sync_count != 0 && d->sync_count >= n_databases) {
         return err_set(err,
@@ -466,11 +473,13 @@ read_all(struct config *out, struct err *err)
     int rc;
 
     if ((rc = config_read_rows(ROWS_OF_ALL, out, err)) != HA_OK ||
-        (rc = run_functions(ROWS_OF_ALL, true, out, err)) != HA_OK ||
-        (rc = check_sync(&out->core.declaration, err)) != HA_OK) {
+        (rc = run_functions(ROWS_OF_ALL, true, out, err)) != HA_OK) {
         return rc;
     }
     note_environment(out);
+    if ((rc = check_sync(&out->core, err)) != HA_OK) {
+        return rc;
+    }
     const char *fault = declaration_fault(&out->core.declaration);
     return fault == NULL ? HA_OK : err_set(err, HA_EINVAL, "the environment: %s", fault);
 }

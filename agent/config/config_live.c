@@ -13,6 +13,7 @@
 #include "base/system/small_file.h"
 #include "base/text.h"
 #include "store/state/pins.h"
+#include "store/state/sync.h"
 
 #define FILE_BYTES_MAX 65536
 #define DECLARED_MAX 64 /* more than there are variables that can change */
@@ -379,6 +380,7 @@ check_entry(const struct document_entry *entry, struct err *err)
 int
 config_live_judge(const struct config *running,
                   const struct declaration *deployed,
+                  bool is_sync_suspended,
                   const struct document *before,
                   const struct document *candidate,
                   struct err *err)
@@ -406,6 +408,9 @@ config_live_judge(const struct config *running,
         }
     }
     pins_lay_over(&read.core.pins, &d);
+    if (is_sync_suspended && declaration_fault(&d) != NULL) {
+        d = sync_suspended(&d);
+    }
     if (declaration_fault(&d) != NULL) {
         return err_set(err, HA_EINVAL, "%s", declaration_fault(&d));
     }

@@ -48,6 +48,7 @@ void config_live_copy(enum config_live kind, const struct config *from, struct c
  */
 int config_live_judge(const struct config *running,
                       const struct declaration *deployed,
+                      bool is_sync_suspended,
                       const struct document *before,
                       const struct document *candidate,
                       struct err *err) HA_MUST_CHECK;

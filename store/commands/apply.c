@@ -105,7 +105,7 @@ apply_declare(struct state *s, const struct command *c)
             memcpy(d.primary, s->declaration.primary, sizeof d.primary);
         }
     }
-    if (declaration_fault(&d) != NULL || !declaration_fits_level(&d, s->level)) {
+    if (sync_declaration_fault(s, &d) != NULL || !declaration_fits_level(&d, s->level)) {
         return HA_EREFUSED;
     }
     if (*said == digest && !is_anew) {
@@ -151,7 +151,7 @@ with_environment(const struct state *s, const struct member *m, const struct com
     }
     d.number = is_numbered ? file->number : d.number;
     pins_lay_over(&news, &d);
-    if (declaration_fault(&d) != NULL && (set & PIN_BIT(PIN_SYNC)) != 0) {
+    if (sync_declaration_fault(s, &d) != NULL && (set & PIN_BIT(PIN_SYNC)) != 0) {
         const struct pins own = pins_take(file, PINS_OF_SYNC);
 
         pins_lay_over(&own, &d); /* its members are too few for the cluster's values */
@@ -182,7 +182,7 @@ apply_environment(struct state *s, const struct command *c)
     if (!is_only_for_the_record && !is_old_news(s, file, m->declared == 0)) {
         struct declaration d = with_environment(s, m, c);
 
-        if (declaration_fault(&d) != NULL) {
+        if (sync_declaration_fault(s, &d) != NULL) {
             return HA_EREFUSED;
         }
         pins_hold(s, &d);
@@ -218,7 +218,7 @@ apply_list(struct state *s, const struct command *c)
     struct declaration d = listing_result(s, &c->list.declaration);
     const uint64_t digest = members_digest(&d);
 
-    if (s->level < LEVEL_POSITION || declaration_fault(&d) != NULL) {
+    if (s->level < LEVEL_POSITION || sync_declaration_fault(s, &d) != NULL) {
         return HA_EREFUSED;
     }
     const bool is_in_force = digest == members_digest(&s->declaration);
@@ -261,7 +261,7 @@ apply_settings(struct state *s, const struct command *c)
     if (c->settings.failover != FAILOVER_POLICY_COUNT) {
         d.failover = c->settings.failover;
     }
-    if (s->cluster_id == 0 || declaration_fault(&d) != NULL) {
+    if (s->cluster_id == 0 || sync_declaration_fault(s, &d) != NULL) {
         return HA_EREFUSED;
     }
     take_settings(s, &d, "hactl settings");
@@ -274,7 +274,7 @@ apply_pins(struct state *s, const struct command *c)
 {
     struct declaration d = pins_deployed(s);
 
-    if (s->cluster_id == 0 || declaration_fault(&d) != NULL) {
+    if (s->cluster_id == 0 || sync_declaration_fault(s, &d) != NULL) {
         return HA_EREFUSED;
     }
     s->pins = c->pins;
@@ -780,8 +780,8 @@ apply_command(struct state *state, const struct command *command)
     rc = apply_one(state, command);
     if (rc == HA_OK) {
         consent_note_settings(state);
-        state->is_never_alone &=
-            state->declaration.sync == SYNC_QUORUM || state->declaration.sync == SYNC_STRICT;
+        recover_end_suspension(state);
+        state->is_never_alone &= sync_needs_standby(state);
     }
     apply_trim_slots(state);
     check_applied(&before, command, state, rc);

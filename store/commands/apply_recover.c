@@ -3,12 +3,15 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/level.h"
 #include "base/require.h"
 #include "store/commands/apply_consent.h"
 #include "store/commands/apply_history.h"
 #include "store/state/admission.h"
+#include "store/state/pins.h"
 #include "store/state/position.h"
 #include "store/state/reign_cause.h"
+#include "store/state/site.h"
 #include "store/state/voters.h"
 
 #define TIMELINE_MAX (UINT32_MAX / 2) /* later numbers must not wrap around */
@@ -120,6 +123,7 @@ apply_recover(struct state *s, const struct command *c)
         s->handover = 0;
     }
     forget_sync(s);
+    s->is_sync_suspended = s->level >= LEVEL_SUSPENSION;
     s->sync_epoch++;
     if (is_failover) {
         declare_voter(&s->declaration, survivor->address);
@@ -129,6 +133,34 @@ apply_recover(struct state *s, const struct command *c)
         s, CONSENT_FORCE, is_failover ? "hactl failover" : "hactl recover", survivor->address);
     history_note(s, c, survivor);
     return HA_OK;
+}
+
+/* A cluster that follows another site records no standbys. There a vote shows that a member has
+ * caught up. */
+static bool
+has_standby(const struct state *s)
+{
+    unsigned n_databases = 0;
+
+    for (const struct member *m = s->members; m < s->members + state_slots(s); m++) {
+        n_databases += member_is_current(m) && m->kind == MEMBER_DATABASE;
+    }
+    return state_is_following(s) ? n_databases > 1 : s->sync_count != 0;
+}
+
+void
+recover_end_suspension(struct state *s)
+{
+    if (!s->is_sync_suspended) {
+        return;
+    }
+    /* A pin may hide the deployment's mode, which must fit the list of members too. */
+    const struct declaration deployed = pins_deployed(s);
+    const bool is_demanded = s->declaration.sync >= SYNC_QUORUM || deployed.sync >= SYNC_QUORUM;
+
+    s->is_sync_suspended = (is_demanded && !has_standby(s)) ||
+                           declaration_fault(&s->declaration) != NULL ||
+                           declaration_fault(&deployed) != NULL;
 }
 
 /* ---- accept ---- */

@@ -18,4 +18,8 @@ int apply_recover(struct state *state, const struct command *command);
  * frees no promise: the next reign is chosen and opened like any other. */
 int apply_accept(struct state *state, const struct command *command);
 
+/* After every command. HA_SYNC counts again once a standby has caught up and enough members are
+ * listed for HA_SYNC_COUNT, and at once where the mode needs no standby. */
+void recover_end_suspension(struct state *s);
+
 #endif

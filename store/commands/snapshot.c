@@ -242,6 +242,9 @@ later_level_fields(struct codec io,
         codec_u64(io, &s->position.confirmed_lsn);
         codec_bool(io, &s->position.has_writer_lost_wal);
     }
+    if (s->level >= LEVEL_SUSPENSION) {
+        codec_bool(io, &s->is_sync_suspended);
+    }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {
         codec_u64(io, &s->next_said);

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "store/state/sync.h"
+
 int
 move_resolve(struct move *move, const struct state *state, struct err *err)
 {
@@ -92,7 +94,7 @@ move_declaration(const struct move *move, struct state *s)
         }
         declaration_sort(&d);
     }
-    if (declaration_fault(&d) == NULL) {
+    if (sync_declaration_fault(s, &d) == NULL) {
         s->declaration = d;
     }
 }

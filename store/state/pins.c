@@ -1,6 +1,7 @@
 #include "store/state/pins.h"
 
 #include "base/require.h"
+#include "store/state/sync.h"
 
 const char *
 pin_variable(unsigned pin)
@@ -85,10 +86,10 @@ pins_hold(struct state *s, struct declaration *d)
 
     s->deployed = pins_take(d, s->pins.mask == 0 ? 0 : PINS_ALL);
     pins_lay_over(&s->pins, &pinned);
-    if (declaration_fault(&pinned) != NULL) {
+    if (sync_declaration_fault(s, &pinned) != NULL) {
         copy_into(&s->deployed, PINS_OF_SYNC, &pinned);
     }
-    if (declaration_fault(&pinned) == NULL) {
+    if (sync_declaration_fault(s, &pinned) == NULL) {
         *d = pinned;
     }
 }

@@ -125,7 +125,7 @@ members_change_one_at_a_time(const struct state *s)
 static bool
 declaration_is_whole(const struct state *s)
 {
-    return s->cluster_id == 0 || declaration_fault(&s->declaration) == NULL;
+    return s->cluster_id == 0 || sync_declaration_fault(s, &s->declaration) == NULL;
 }
 
 static bool

@@ -89,6 +89,47 @@ sync_count_wanted(const struct state *state)
     return said;
 }
 
+bool
+sync_is_suspended(const struct state *state)
+{
+    return state->is_sync_suspended && state->declaration.sync >= SYNC_QUORUM;
+}
+
+uint8_t
+sync_mode_in_force(const struct state *state)
+{
+    return sync_is_suspended(state) ? (uint8_t)SYNC_ON : state->declaration.sync;
+}
+
+bool
+sync_needs_standby(const struct state *state)
+{
+    return sync_mode_in_force(state) >= SYNC_QUORUM;
+}
+
+struct declaration
+sync_suspended(const struct declaration *d)
+{
+    struct declaration left = *d;
+
+    if (d->sync == SYNC_QUORUM || d->sync == SYNC_STRICT) {
+        left.sync = SYNC_ON;
+        left.sync_count = 0;
+    }
+    return left;
+}
+
+const char *
+sync_declaration_fault(const struct state *state, const struct declaration *d)
+{
+    if (!state->is_sync_suspended) {
+        return declaration_fault(d);
+    }
+    const struct declaration left = sync_suspended(d);
+
+    return declaration_fault(&left);
+}
+
 const char *
 sync_mode_text(uint8_t mode)
 {

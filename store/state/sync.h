@@ -51,6 +51,22 @@ uint32_t sync_count_safe(const struct state *state);
 /* What the declaration asks for: its count, or sync_count_safe(), the least that `quorum` takes. */
 uint32_t sync_count_wanted(const struct state *state);
 
+/*
+ * A forced recovery is the consent to go on with one copy. So it suspends `quorum` and `strict`,
+ * which act as `on` until a standby is on record. The declaration keeps the owner's mode.
+ */
+bool sync_is_suspended(const struct state *state);
+uint8_t sync_mode_in_force(const struct state *state);
+
+/* Whether that mode lets no commit be acknowledged without a standby. */
+bool sync_needs_standby(const struct state *state);
+
+/* What is left of a declaration's demands during a suspension. */
+struct declaration sync_suspended(const struct declaration *d);
+
+/* declaration_fault() in this state: during a suspension the dead members may leave the list. */
+const char *sync_declaration_fault(const struct state *state, const struct declaration *d);
+
 /* "off", "on", "quorum", "strict". */
 const char *sync_mode_text(uint8_t mode);
 

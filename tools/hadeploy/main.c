@@ -150,6 +150,9 @@ pick(const json_t *status)
     if (picture_int(status, "level.in_force") >= LEVEL_POSITION) {
         TELL("seen takes_list=1");
     }
+    if (picture_bool(status, "sync.is_suspended")) {
+        TELL("seen is_sync_suspended=1");
+    }
     if (json_object_get(status, "restore") != NULL) {
         TELL("seen progress=%s%s",
              progress_text(holder, "clone_", progress) ? progress : "a backup is chosen",

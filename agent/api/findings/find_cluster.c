@@ -12,6 +12,7 @@
 #include "agent/api/schedule/schedule_pages.h"
 #include "agent/api/status/api_advice.h"
 #include "store/state/reign_cause.h"
+#include "store/state/sync.h"
 #include "store/state/upgrade.h"
 #include "store/state/voters.h"
 
@@ -283,6 +284,7 @@ find_unshared_outlooks(const struct finder *f)
 void
 find_unprotected_commits(const struct finder *f)
 {
+    const struct state *s = &f->picture->core->state;
     const struct picture_member *m = f->picture->leader;
     const uint8_t phase = m == NULL ? SYNC_PHASE_NONE : m->status.sync;
     const uint16_t rule = phase == SYNC_PHASE_FOREIGN   ? RULE_SYNC_NAMES_CHANGED
@@ -290,7 +292,16 @@ find_unprotected_commits(const struct finder *f)
                           : phase == SYNC_PHASE_ALONE   ? RULE_PRIMARY_ASYNCHRONOUS
                                                         : RULE_NONE;
 
-    if (rule != RULE_NONE) {
+    if (phase == SYNC_PHASE_ALONE && sync_is_suspended(s)) {
+        finding_advise(finding_add(f,
+                                   m->address,
+                                   "HA_SYNC=%s is suspended since a forced recovery: new commits "
+                                   "are only on %s",
+                                   sync_mode_text(s->declaration.sync),
+                                   m->name),
+                       "Add a standby; the mode returns by itself when that has caught up.",
+                       NULL);
+    } else if (rule != RULE_NONE) {
         finding_advise(
             finding_add(f, m->address, "%s: %s", m->name, rule_text(rule)), rule_to_do(rule), NULL);
     } else if (phase == SYNC_PHASE_LESS) {

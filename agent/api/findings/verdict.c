@@ -158,10 +158,11 @@ say_commits(json_t *o, const struct picture *p)
     if (p->leader != NULL) {
         say(o,
             "commits",
-            "%s (HA_SYNC=%s)",
+            "%s (HA_SYNC=%s%s)",
             is_held ? "none is lost with the primary's machine"
                     : "the newest ones can be lost with the primary's machine",
-            sync_mode_text(s->declaration.sync));
+            sync_mode_text(s->declaration.sync),
+            sync_is_suspended(s) ? " is suspended" : "");
     }
 }
 

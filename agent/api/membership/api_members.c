@@ -6,6 +6,7 @@
 #include "base/level.h"
 #include "base/system/address.h"
 #include "store/state/listing.h"
+#include "store/state/sync.h"
 #include "store/state/voters.h"
 
 static const char *const KEYS[MEMBER_KIND_COUNT] = {
@@ -80,7 +81,7 @@ read_list(const struct state *s, const json_t *body, struct declaration *d, stru
     declaration_sort(d);
     d->number = (uint64_t)json_integer_value(json_object_get(body, "number"));
     const struct declaration result = listing_result(s, d);
-    const char *fault = declaration_fault(&result);
+    const char *fault = sync_declaration_fault(s, &result);
 
     return fault == NULL ? HA_OK : err_set(err, HA_EINVAL, "%s", fault);
 }

@@ -186,6 +186,11 @@ put_guarantee(json_t *o, const struct picture *p)
     if (loss.commits == LOSS_UNACKNOWLEDGED) {
         members_text(s, members, sizeof members);
         say_synchronous(p, members, text, sizeof text);
+    } else if (sync_is_suspended(s)) {
+        say_asynchronous(p,
+                         "ASYNCHRONOUS, because a forced recovery has suspended HA_SYNC: ",
+                         text,
+                         sizeof text);
     } else if (phase == SYNC_PHASE_ALONE) {
         say_asynchronous(
             p, "ASYNCHRONOUS although HA_SYNC=on, because no standby is left: ", text, sizeof text);
@@ -205,6 +210,9 @@ api_sync_json(const struct picture *p)
     json_t *set = json_array();
 
     put_text(o, "mode", sync_mode_text(s->declaration.sync));
+    if (s->is_sync_suspended) {
+        put_bool(o, "is_suspended", true);
+    }
     put_int(o, "wanted", sync_count_wanted(s));
     put_int(o, "count", s->sync_count);
     put_int(o, "lost", s->sync_lost);

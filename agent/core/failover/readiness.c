@@ -126,7 +126,6 @@ static const char *
 why_not_well(const struct cluster *cl, const struct candidate *to)
 {
     const struct state *s = &cl->core->state;
-    const bool never_goes_alone = s->declaration.sync != SYNC_OFF && s->declaration.sync != SYNC_ON;
     unsigned n_followers = 0;
 
     for (size_t i = 0; i < cl->n; i++) {
@@ -156,7 +155,7 @@ why_not_well(const struct cluster *cl, const struct candidate *to)
     if (s->declaration.sync != SYNC_OFF && !is_guaranteed(cl)) {
         return "commits do not reach standbys as HA_SYNC says (hactl guarantee)";
     }
-    if (never_goes_alone && n_followers < sync_count_wanted(s)) {
+    if (sync_needs_standby(s) && n_followers < sync_count_wanted(s)) {
         return "the successor's commits would wait for more standbys than are left";
     }
     return NULL;

@@ -497,7 +497,7 @@ say_phase(struct core *core, struct effect_list *fx)
         [SYNC_PHASE_WAITING] = {LOG_LEVEL_WARN, "too few standbys stream or replay: commits wait"},
         [SYNC_PHASE_ALONE] = {LOG_LEVEL_ERROR,
                               "no standby is left: commits are ASYNCHRONOUS, a failover would lose "
-                              "them (HA_SYNC=on)"},
+                              "them"},
         [SYNC_PHASE_FOREIGN] = {LOG_LEVEL_ERROR,
                                 "synchronous_standby_names was changed by somebody else: the "
                                 "guarantee does not hold until it is put back and standbys have "

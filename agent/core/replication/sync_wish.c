@@ -191,7 +191,7 @@ fill_up(uint64_t set, uint64_t first, uint64_t more, uint32_t count)
 struct sync_rule
 sync_wish(const struct core *core)
 {
-    const uint8_t mode = core->state.declaration.sync;
+    const uint8_t mode = sync_mode_in_force(&core->state);
     struct sync_rule rule = {0};
 
     if (mode == SYNC_OFF) {
@@ -224,7 +224,7 @@ sync_first(const struct core *core)
     if (s->declaration.sync != SYNC_OFF) {
         rule.set = eligible(core);
         rule.count = least(sync_count_wanted(s), sync_size(rule.set));
-        if (rule.count == 0 && s->declaration.sync != SYNC_ON) {
+        if (rule.count == 0 && sync_needs_standby(s)) {
             rule.count = 1;
         }
     }

@@ -7,6 +7,7 @@
 #include "agent/core/view/server.h"
 #include "agent/core/wal/rules_whole.h"
 #include "base/level.h"
+#include "store/state/sync.h"
 #include "store/state/upgrade.h"
 #include "store/state/voters.h"
 
@@ -277,7 +278,7 @@ bool
 position_gives_way(struct core *core, struct effect_list *fx)
 {
     const struct state *s = &core->state;
-    const bool must_be_kept = s->sync_count != 0 || s->declaration.sync == SYNC_ON;
+    const bool must_be_kept = s->sync_count != 0 || sync_mode_in_force(s) == SYNC_ON;
 
     core->position.replay_reign = 0;
     if (core->position.short_reign != s->reign && !position_forked_short(core)) {

@@ -14,11 +14,13 @@ tuning_judge(struct agent *agent,
              document_verdict verdict)
 {
     const struct declaration deployed = pins_deployed(&agent->core.state);
+    const bool is_suspended = agent->core.state.is_sync_suspended;
     struct err err = {0};
 
     if (deployed.n_members == 0) {
         (void)reason_set(&err, HA_EBUSY, REASON_NO_CLUSTER, "this agent belongs to no cluster yet");
-    } else if (config_live_judge(&agent->config, &deployed, before, candidate, &err) == HA_OK) {
+    } else if (config_live_judge(
+                   &agent->config, &deployed, is_suspended, before, candidate, &err) == HA_OK) {
         err = (struct err){0}; /* a text would count as a warning */
     }
     verdict(agent, &err);

@@ -593,6 +593,7 @@ static const struct {
     {{GOOD, "POSTGRES_HOST_AUTH_METHOD=trust"}, "POSTGRES_HOST_AUTH_METHOD=trust: unknown; allowed: scram-sha-256, md5"},
     {{GOOD, "HA_SYNC_COUNT=1"}, "HA_SYNC_COUNT=1: it has no effect without HA_SYNC"},
     {{GOOD, "HA_SYNC=on", "HA_SYNC_COUNT=3"}, "HA_SYNC_COUNT=3: "},
+    {{GOOD, "HA_JOIN=on", "HA_SYNC=strict", "HA_SYNC_COUNT=3"}, "HA_SYNC_COUNT=3: "},
     {{GOOD, "HA_SYNC=strict", "HA_SYNC_COUNT=0"}, "HA_SYNC_COUNT=0"},
     {{GOOD, "HA_PRIORITY=1001"}, "HA_PRIORITY=1001"},
     {{GOOD, "HA_SYNC=maybe"}, "HA_SYNC=maybe: unknown"},

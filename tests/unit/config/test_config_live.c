@@ -58,7 +58,7 @@ declare(const char *words)
 static int
 judge(const struct document *before)
 {
-    return config_live_judge(&running, &running.core.declaration, before, &doc, &err);
+    return config_live_judge(&running, &running.core.declaration, false, before, &doc, &err);
 }
 
 static void

@@ -7,6 +7,7 @@
  */
 #include <string.h>
 
+#include "base/level.h"
 #include "tools/hactl/common/change.h"
 #include "tools/hactl/verbs.h"
 
@@ -84,6 +85,24 @@ choose(struct change *ch, const struct answers *answers, const struct dead *dead
     return true;
 }
 
+/* Before the question, and also where nobody is asked. */
+static void
+say_consent(const struct context *c)
+{
+    const char *mode = picture_text(c->last_seen, "declaration.sync");
+
+    (void)fputs("note: this command is your consent to go on with one copy of the data\n", c->err);
+    if (strcmp(mode, "quorum") == 0 || strcmp(mode, "strict") == 0) {
+        (void)fprintf(c->err,
+                      "note: HA_SYNC=%s %s\n",
+                      mode,
+                      picture_int(c->last_seen, "level.in_force") >= LEVEL_SUSPENSION
+                          ? "will be suspended until a standby has caught up"
+                          : "keeps commits waiting below level 9, until you type: hactl settings "
+                            "set HA_SYNC=on");
+    }
+}
+
 static enum exit_status
 force(struct context *c, bool is_failover)
 {
@@ -113,6 +132,7 @@ force(struct context *c, bool is_failover)
         return change_report(&ch, EXIT_REFUSED, "");
     }
     change_say_risk(&ch);
+    say_consent(c);
     if (!change_confirm(
             &ch, "Continue with %s, and give up the data of %s?", to, c->options.dead)) {
         return EXIT_NO;
