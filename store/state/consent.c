@@ -1,5 +1,7 @@
 #include "store/state/consent.h"
 
+#include <string.h>
+
 #include "store/state/state.h"
 
 static struct loss_limits
@@ -36,6 +38,14 @@ consent_limits_are_outdated(const struct state *s)
 
     return recorded.max_lag != declared.max_lag || recorded.needs_person != declared.needs_person ||
            recorded.needs_force != declared.needs_force;
+}
+
+bool
+consent_forces(const struct state *s, const char *address)
+{
+    return s->consent.given.source == CONSENT_FORCE &&
+           strcmp(s->consent.given.member, address) == 0 &&
+           strcmp(s->declaration.primary, address) == 0;
 }
 
 const char *

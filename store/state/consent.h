@@ -71,6 +71,9 @@ struct loss_limits consent_limits_declared(const struct state *s);
 /* True while the record is stricter than today's settings: no primary has served under these. */
 bool consent_limits_are_outdated(const struct state *s);
 
+/* An operator has made that member the declared primary by force, and it is not appointed yet. */
+bool consent_forces(const struct state *s, const char *address);
+
 /* "policy", "deployment", "command", "force", or "none". */
 const char *consent_source_text(uint8_t source);
 

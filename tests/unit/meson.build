@@ -55,6 +55,7 @@ unit_tests = {
   'core/lease/lease': [core_dep],
   'core/lease/promise': [core_dep],
   'core/membership/admission': [core_dep],
+  'core/membership/core_alone': [corelab_dep],
   'core/membership/core_restored': [corelab_dep],
   'core/membership/double': [core_dep],
   'core/membership/governor_members': [core_dep],

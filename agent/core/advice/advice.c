@@ -8,6 +8,7 @@
 #include "agent/core/failover/loss.h"
 #include "agent/core/io/rules.h"
 #include "agent/core/membership/links.h"
+#include "agent/core/membership/rules_recover.h"
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/upgrade/governor_level.h"
 #include "base/level.h"
@@ -165,7 +166,8 @@ start_absent(const struct facts *f)
 static void
 offer_force(const struct facts *f, const char *member)
 {
-    if (member != NULL && f->out->n_absent > 0) {
+    if (member != NULL && f->out->n_absent > 0 &&
+        !recover_lacks_data(&f->core->state, &picture_member_at(f->picture, member)->status.pg)) {
         type(f, "; only if they are permanently lost, type: ", ACTION_FORCE, member);
     }
 }
@@ -637,7 +639,7 @@ advise_commits(const struct facts *f, const struct picture_member *primary)
     /* Two members can record nothing without each other, not even that commits go on alone. */
     if (!has_majority(f)) {
         offer_force(f, primary->address);
-    } else if (mode != SYNC_ON) {
+    } else if (sync_mode_in_force(&f->core->state) != SYNC_ON) {
         type(f, ", or type: ", ACTION_SYNC_ON, NULL);
     } else {
         wait_or_repair(f, primary->address, "; commits go on by themselves within seconds");

@@ -5,6 +5,7 @@
 #include "agent/core/failover/gate.h"
 #include "agent/core/failover/governor_sync.h"
 #include "agent/core/failover/loss.h"
+#include "agent/core/failover/rules_accept.h"
 #include "agent/core/replication/max_lag.h"
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/view/effects.h"
@@ -237,6 +238,9 @@ governor_go_back(struct core *core, struct effect_list *fx, const struct candida
     } else if (to == NULL) {
         governor_explain_member(
             core, fx, newest, RULE_ONLY_OTHER_TIMELINE, newest->member->address);
+        if (newest->member->id == core->durable.id) {
+            accept_after_force(core, fx);
+        }
     } else if (may_go_back(core, fx, list, n, to)) {
         go_back(core, fx, to);
     }

@@ -11,6 +11,7 @@
 #include "agent/core/view/proposer.h"
 #include "base/reason.h"
 #include "base/require.h"
+#include "store/state/reign_cause.h"
 #include "store/state/sync.h"
 
 #define LOSS_TEXT_MAX 200
@@ -159,7 +160,11 @@ describe_loss(const struct core *core, uint32_t timeline, char text[LOSS_TEXT_MA
 }
 
 static bool
-propose(struct core *core, struct effect_list *fx, uint32_t timeline, const struct event *event)
+propose(struct core *core,
+        struct effect_list *fx,
+        uint32_t timeline,
+        const char who[CONSENT_WHO_MAX],
+        uint64_t token)
 {
     struct command c = {.type = COMMAND_ACCEPT};
 
@@ -175,8 +180,8 @@ propose(struct core *core, struct effect_list *fx, uint32_t timeline, const stru
     c.accept.fork_lsn = core->pg.fork_lsn;
     c.accept.is_forced = true;
     c.accept.lost_bytes = lost_bytes(core);
-    memcpy(c.accept.who, event->request.who, sizeof c.accept.who);
-    return proposer_send_now(core, fx, &c, event->request.token);
+    memcpy(c.accept.who, who, sizeof c.accept.who);
+    return proposer_send_now(core, fx, &c, token);
 }
 
 /* --force answers the figure that was shown before. A refusal shows the new figure in its turn. */
@@ -215,7 +220,7 @@ accept_on_request(struct core *core, struct effect_list *fx, const struct event 
         (void)reason_refuse(&err, REASON_NEEDS_FORCE, "add --force, and %s", loss);
         err_add_part(&err, 0, loss);
         effect_reply(fx, event->request.token, &err);
-    } else if (propose(core, fx, timeline, event)) {
+    } else if (propose(core, fx, timeline, event->request.who, event->request.token)) {
         effect_log_rule(fx, "accept", RULE_ACCEPTED, loss);
     } else {
         effect_reply_text(fx,
@@ -223,5 +228,21 @@ accept_on_request(struct core *core, struct effect_list *fx, const struct event 
                           HA_EREFUSED,
                           REASON_BUSY,
                           "another change is under way: try again in a moment");
+    }
+}
+
+void
+accept_after_force(struct core *core, struct effect_list *fx)
+{
+    const struct state *s = &core->state;
+    const uint32_t timeline = rejoin_timeline(s, &core->pg);
+    char loss[LOSS_TEXT_MAX];
+    struct err err = {0};
+
+    if (consent_forces(s, core->config.address) && refusal(core, timeline, &err) == HA_OK &&
+        reign_cause_of(&s->history[s->n_history - 1]) == REIGN_CAUSE_FORCED &&
+        propose(core, fx, timeline, s->consent.given.who, 0)) {
+        describe_loss(core, timeline, loss);
+        effect_log_rule(fx, "accept", RULE_ACCEPTED, loss);
     }
 }

@@ -10,4 +10,7 @@
 /* Without `is_forced` the request is refused with what would be lost. */
 void accept_on_request(struct core *core, struct effect_list *fx, const struct event *event);
 
+/* The survivor of a forced failover accepts its own data, so that no second command is needed. */
+void accept_after_force(struct core *core, struct effect_list *fx);
+
 #endif

@@ -139,6 +139,13 @@ check_member(const struct core *core,
                : HA_OK;
 }
 
+bool
+recover_lacks_data(const struct state *s, const struct pg_facts *pg)
+{
+    return s->sysid != 0 && !state_is_following(s) &&
+           (pg->data == PG_DATA_EMPTY || pg->data == PG_DATA_TORN);
+}
+
 /* Forcing a member breaks A + R > N, so everything that speaks against it counts: a majority that
  * is here, a dead member that is alive, another one with a newer log. */
 static int
@@ -169,6 +176,12 @@ refusal(const struct core *core, const struct event *event, struct err *err)
         !declaration_lists_reader(&s->declaration, core->config.address)) {
         return reason_refuse(
             err, REASON_NOT_ELIGIBLE, "this member is not declared, or as a witness");
+    }
+    if (is_failover && recover_lacks_data(s, &core->pg)) {
+        return reason_refuse(err,
+                             REASON_UNUSABLE_DATA,
+                             "this member has no whole copy of the data: start a member that has "
+                             "one, or restore a backup");
     }
     for (const struct member *m = s->members; m < s->members + HA_MEMBER_SLOTS; m++) {
         if (member_is_current(m) && check_member(core, event, m, err) != HA_OK) {

@@ -15,4 +15,7 @@ void recover_on_request(struct core *core, struct effect_list *fx, const struct 
 /* `by` belongs to a newer era: this member's reign, if any, is over at once. */
 void recover_outlived(struct core *core, struct effect_list *fx, const char *by);
 
+/* A forced failover to such a member would end without a primary, and shut the other copies out. */
+bool recover_lacks_data(const struct state *s, const struct pg_facts *pg);
+
 #endif

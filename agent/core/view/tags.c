@@ -43,8 +43,11 @@ tags_say(const struct core *core, struct status *status)
         damage_is_known(&core->pg) && core->pg.is_in_recovery && damage_spares_a_member(core);
     const bool is_stale =
         config->is_unfenced && !core_is_holder(core) && tags_want_fresh_reads(core);
+    /* Tags choose among members, and a forced recovery leaves no choice. */
+    const bool is_forced = core->state.era != 0 && consent_forces(&core->state, config->address);
 
-    status->is_nofailover = config->is_nofailover || tags_stand_aside(config) || is_closed;
+    status->is_nofailover =
+        ((config->is_nofailover || tags_stand_aside(config)) && !is_forced) || is_closed;
     status->is_nosync = config->is_nosync || tags_stand_aside(config);
     status->is_noloadbalance = config->is_noloadbalance || config->delay_ms != 0 || is_closed ||
                                pg_reads_fail(core->pg.reads) || is_damaged || is_stale ||
