@@ -159,6 +159,8 @@ struct person {
 void operator_switch_over(struct sim_node *at, const struct sim_node *to);
 /* Types the first command that the status of Raft's leader offers, if there is one. */
 void operator_type_advice(struct sim *sim);
+/* Commits wait although a majority is up, and the status asks to start a member. */
+bool operator_misses_standby(struct sim *sim);
 /* Reads the status. Returns a rule that has asked for a person for 30 s, or 0; with `may_act` it
  * has done what that rule says. */
 uint16_t operator_look(struct sim *sim, struct person *person, bool may_act);

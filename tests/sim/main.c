@@ -124,20 +124,23 @@ settle(struct sim *sim, struct result *r)
     struct person person = {0};
     int64_t helped_at = begin;
     int64_t since = 0;
+    uint64_t n_acks = sim->n_acks;
     unsigned n_helps = 0;
     char why[160] = "";
 
     while (has_time_left(sim, helped_at, &person.of_cluster) &&
            sim_run(sim, sim->now + 100 * SIM_MS)) {
         const uint16_t rule = operator_look(sim, &person, is_helped);
+        const bool has_committed = sim->n_acks != n_acks;
 
+        n_acks = sim->n_acks;
         listing_repeat(sim);
         if (rule != 0 && !is_helped && may_need_person(sim, rule)) {
             r->is_waiting = true;
             return;
         }
         if ((rule != 0 && is_helped && ++n_helps <= HELPS_MAX) ||
-            (sim->live_node >= 0 && lasting_bring_back(sim))) {
+            ((has_committed || operator_misses_standby(sim)) && lasting_bring_back(sim))) {
             helped_at = sim->now;
             r->is_helped = n_helps != 0;
         }

@@ -257,6 +257,22 @@ operator_type_advice(struct sim *sim)
     }
 }
 
+bool
+operator_misses_standby(struct sim *sim)
+{
+    static struct picture picture;
+    const struct sim_node *governor = find_governor(sim);
+    struct advice advice;
+
+    if (governor == NULL || sim->live_node < 0) {
+        return false;
+    }
+    picture_of_core(&picture, &governor->core, governor->core.now, governor->core.wall_ms);
+    core_advise(&picture, false, &advice);
+    return picture.leader != NULL && picture.leader->status.sync == SYNC_PHASE_WAITING &&
+           advice.n_steps > 0 && advice.steps[0].action == ACTION_START;
+}
+
 /* False for a rule that waits for something else than this member. */
 static bool
 help_member(struct sim_node *n, uint16_t rule, bool may_act)
