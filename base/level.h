@@ -33,6 +33,7 @@
 #define LEVEL_NEVER_ALONE 8 /* the log knows that a holder has acknowledged nothing alone */
 #define LEVEL_LINKS 8       /* a status says whom its sender hears */
 #define LEVEL_ENVIRONMENT 8 /* each environment's settings are on record: environment.h */
+#define LEVEL_PENDING 9     /* the log knows whether a declaration has taken effect: consent.h */
 #define LEVEL_SUSPENSION 9  /* a forced recovery suspends the wait for standbys: sync.h */
 #define LEVEL_CONFIRMED 9   /* how far commits were confirmed is on record: position.h */
 #define LEVEL_CURRENT 9     /* the highest that is not made up */

@@ -62,6 +62,7 @@ consent_on_declaration(struct state *s, const struct command *c, bool is_first_j
     const bool is_forced = given->source == CONSENT_FORCE && strcmp(given->member, primary) == 0;
 
     if (!is_typed) {
+        s->consent.is_pending |= is_choice && s->level >= LEVEL_PENDING;
         memcpy(s->consent.deployed_primary, primary, sizeof s->consent.deployed_primary);
     }
     if (!is_job) {
@@ -147,6 +148,11 @@ consent_note_settings(struct state *s)
     if (s->consent.deployed_primary[0] == 0) {
         memcpy(s->consent.deployed_primary, s->declaration.primary, HA_ADDRESS_MAX);
         memcpy(s->consent.restarted_primary, s->declaration.primary, HA_ADDRESS_MAX);
+    }
+    const struct member *deployed = state_member_at(s, s->consent.deployed_primary);
+
+    if (deployed != NULL && deployed->id == s->holder && s->is_opened) {
+        s->consent.is_pending = false;
     }
 }
 

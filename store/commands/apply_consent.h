@@ -30,7 +30,8 @@ void consent_on_accept(struct state *s, const struct command *c);
 /* A new timeline was recorded. */
 void consent_on_opened(struct state *s);
 
-/* After every command: a stricter setting counts at once, a looser one only by COMMAND_SERVING. */
+/* After every command: a stricter setting counts at once, a looser one only by COMMAND_SERVING.
+ * A declaration whose member has opened a reign is no longer pending. */
 void consent_note_settings(struct state *s);
 
 /* COMMAND_LOSS and COMMAND_SERVING. */

@@ -245,6 +245,9 @@ later_level_fields(struct codec io,
     if (s->level >= LEVEL_SUSPENSION) {
         codec_bool(io, &s->is_sync_suspended);
     }
+    if (s->level >= LEVEL_PENDING) {
+        codec_bool(io, &s->consent.is_pending);
+    }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {
         codec_u64(io, &s->next_said);

@@ -58,6 +58,8 @@ struct consent_record {
     char deployed_primary[HA_ADDRESS_MAX];  /* the one that a deployment named last */
     char restarted_primary[HA_ADDRESS_MAX]; /* level 7 only: of the members' environments */
     char used_by[CONSENT_WHO_MAX]; /* who gave the consent that the newest appointment used */
+
+    bool is_pending; /* level 9: deployed_primary has not been the primary since it was named */
 };
 
 struct state;

@@ -112,6 +112,9 @@ declaration_json(const struct picture *p)
 
     put_u64(o, "generation", s->generation);
     put_u64(o, "acted_generation", s->acted_generation);
+    if (s->consent.is_pending) {
+        put_bool(o, "is_pending", true);
+    }
     put_u64(o, "number", d->number);
     put_text_or_null(o, "primary", d->primary);
     put_text_or_null(o, "declared_by", s->declared_by);

@@ -103,3 +103,24 @@ def a_former_primary_that_awaits_its_rewind_takes_writes(run):
     n1.start()
     labs.wait_for("n1 to hear of its successor", lambda: n1.status()["reign"]["reign"] == reign)
     go_on_alone(lab, n1, "failover", "--force")
+
+
+@scenario
+def a_declaration_that_has_taken_effect_is_repeated_in_vain(run):
+    """A start-up script runs on the declared primary, which has missed commits. A changed setting
+    makes that declaration look unanswered, and is no decision either."""
+    lab = new_installation(run, nodes=2, witnesses=1, failover="declared", env={"HA_SYNC": "off"})
+    n1, n2, _ = lab.nodes
+    lab.hactl("declare", n2.ip, "--wait", check=True)
+    wait_settled(lab)
+    n2.stop_agent()
+    lab.wait_primary(n1).sql("INSERT INTO orders VALUES (2)")
+    n1.power_off()
+    lab.primary_ip = n2.ip
+    n2.start(HA_MAX_LAG="2MB")
+    labs.wait_for("the status to ask for a consent",
+                  lambda: "hactl accept" in lab.hactl("status").stdout, 90)
+    lab.hactl("declare", n2.ip, check=True)
+    labs.holds_for("writes wait", lambda: not lab.writable(), 10)
+    n1.start()
+    check(wait_settled(lab).sql("SELECT sum(n) FROM orders") == "3", "a commit was given up")

@@ -570,7 +570,8 @@ is_without_consent(void)
            (until != NULL && until[0] != 0 && time(NULL) > strtoll(until, NULL, 10));
 }
 
-/* A person names the declared primary again, and it has not taken over. */
+/* A person names the declared primary again, and it has never taken over. A start-up script may
+ * repeat a declaration that has taken effect, and decides nothing by that. */
 static bool
 repeats_open_wish(const struct options *o, const json_t *picture, const char *primary)
 {
@@ -580,6 +581,7 @@ repeats_open_wish(const struct options *o, const json_t *picture, const char *pr
                              picture_int(picture, "declaration.generation");
 
     return !is_stacks_job(o) && !is_outdated && is_declared(picture, primary) &&
+           picture_bool(picture, "declaration.is_pending") &&
            picture_int(picture, "reign.reign") != 0 &&
            strcmp(picture_text(picture, "reign.holder"), primary) != 0 &&
            (!is_answered || picture_head(picture)[0] == 0);

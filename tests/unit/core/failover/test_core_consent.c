@@ -345,10 +345,36 @@ an_accept_does_not_pass_to_a_member_with_less(void **unused)
 
 #define TEST(name) cmocka_unit_test_teardown(name, tear_down)
 
+/* hactl takes a repetition for a consent only while the declaration is pending. */
+static void
+a_declaration_is_pending_until_its_member_has_served(void **state)
+{
+    struct event e = {.type = EVENT_REQUEST, .request = {.token = 1, .type = REQUEST_DECLARE}};
+
+    (void)state;
+    begin(3, 0, SHIPPED);
+    const struct consent_record *record = &lab.nodes[N3].core.state.consent;
+
+    memcpy(e.request.primary, lab_address(&lab, N2), HA_ADDRESS_MAX);
+    lab_power_off(&lab, N2);
+    lab_run(&lab, 8000);
+    agent_give(&lab.nodes[N3], &e);
+    lab_run(&lab, 3000);
+    assert_true(record->is_pending);
+    lab_power_on(&lab, N2);
+    assert_true(lab_run_until_healthy(&lab, N2, LONG_MS));
+    ask_for(N1, true);
+    assert_true(lab_run_until_healthy(&lab, N1, LONG_MS));
+    agent_give(&lab.nodes[N3], &e);
+    lab_run(&lab, 3000);
+    assert_false(record->is_pending);
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_declaration_is_pending_until_its_member_has_served),
         TEST(the_declared_primary_does_not_overtake_its_stand_in),
         TEST(a_switchover_that_waits_does_not_become_a_failover),
         TEST(an_environment_from_before_the_loss_is_no_consent),
