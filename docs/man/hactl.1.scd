@@ -236,9 +236,9 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 
 *declare* PRIMARY
 	Declare another primary (an address, or a member's name). Repeating the last declaration
-	moves no primary that serves, so every deployment may run this command. If none serves, it
-	lets the declared one take over, even with a loss. With *--wait*, wait until the primary
-	accepts writes.
+	changes nothing once it has taken effect, so every deployment may run this command. If it
+	never has and no primary serves, the repetition lets that member take over, even with a
+	loss. With *--wait*, wait until the primary accepts writes.
 
 	*--wait*
 		wait until it has taken effect: the declared primary accepts writes, all agents that
@@ -352,7 +352,9 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 *recover* [NODE]
 	When the majority is permanently lost: one member continues without all others. *--dead*
 	names the lost members; the history records them. A surviving primary stays as it is.
-	Members that return are admitted as new members and get a new base backup.
+	Members that return are admitted as new members and get a new base backup. The command is
+	your consent to go on with one copy: HA\_SYNC=quorum and strict are suspended until a
+	standby has caught up.
 
 	It is refused while a majority is available, and if a member that was named dead was
 	active in the last five seconds. If such a member is alive but isolated, it may
