@@ -152,7 +152,7 @@ sample(enum command_type type)
         c.list.generation = 60;
         c.list.declaration = wish(IP_B);
     } else if (type == COMMAND_POSITION) {
-        c.position = (__typeof__(c.position)){56, 57, 58, 59, true};
+        c.position = (__typeof__(c.position)){56, 57, 58, 0, 59, true, false};
     } else if (type == COMMAND_LOSS || type == COMMAND_SERVING) {
         c.consent = (__typeof__(c.consent)){61, 62, 63, 64, 65};
     } else if (type == COMMAND_SETTINGS) {

@@ -107,6 +107,8 @@ put_position(struct codec_writer *w, struct state *s, unsigned n)
     c.position.lsn = s->fork_lsn + 100 * n;
     put_step(w, s, &c, true);
     c.position.lsn -= n;
+    c.position.confirmed_lsn = c.position.lsn;
+    c.position.has_lost_wal = n % 3 == 0;
     c.position.is_required = true;
     put_step(w, s, &c, n % 2 == 0);
     c.position.timeline++;
