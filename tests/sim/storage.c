@@ -170,6 +170,14 @@ note_copies(const struct sim_node *victim)
     }
 }
 
+/* In these worlds only the victim has confirmed the last commits, and the primary stays away after
+ * a power cut. Chance alone hardly ever makes that. */
+static bool
+hits_only_standby(const struct sim *sim)
+{
+    return sim->seed / 2 / BLOW_COUNT % 8 == 7 && sim->n == 3;
+}
+
 bool
 storage_run(struct sim *sim)
 {
@@ -180,7 +188,7 @@ storage_run(struct sim *sim)
     observer.on_replace = on_replace;
     sim->observer = &observer;
     let_pass(sim, 15 * SECOND);
-    struct sim_node *victim = &sim->nodes[sim_below(sim, 3) == 0];
+    struct sim_node *victim = &sim->nodes[sim_below(sim, 3) == 0 || hits_only_standby(sim)];
 
     take_snapshot(victim);
     let_pass(sim, sim_between(sim, 3 * SECOND, 6 * SECOND));
@@ -192,15 +200,18 @@ storage_run(struct sim *sim)
         agent_give_tags(victim);
     }
     draw_other(sim, victim)->is_stream_cut = sim_below(sim, 2) == 0;
+    sim->nodes[2].is_stream_cut |= hits_only_standby(sim);
     let_pass(sim, sim_between(sim, 0, 4 * SECOND));
     ledger.n_reported = sim->commits.n;
     let_pass(sim, NEWS_US);
-    /* A start by hand shows only in the WAL of a member that is there. */
-    if (sim_below(sim, 2) == 0 && blow != BLOW_BY_HAND) {
+    if (hits_only_standby(sim)) {
+        lasting_lose(&sim->nodes[0]);
+    } else if (sim_below(sim, 2) == 0 && blow != BLOW_BY_HAND) {
+        /* A start by hand shows only in the WAL of a member that is there. */
         lasting_lose(draw_other(sim, victim));
         let_pass(sim, sim_below(sim, 3) == 0 ? SECOND : 0);
     }
-    const bool do_all_lose_power = sim_below(sim, 3) == 0;
+    const bool do_all_lose_power = sim_below(sim, 3) == 0 || hits_only_standby(sim);
 
     for (struct sim_node *n = sim->nodes; n < sim->nodes + sim->n; n++) {
         if (n == victim || do_all_lose_power) {

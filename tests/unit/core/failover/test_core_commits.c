@@ -510,6 +510,37 @@ a_standby_that_does_not_get_over_a_torn_record_is_restarted(void **unused)
     assert_true(lab.sim->has_fired[RULE_STOPS_FOR_REBUILD]);
 }
 
+/* Once the former primary has fetched from the lagging standby, no present member has more. */
+static void
+no_restart_forgets_that_the_primary_has_lost_wal(void **unused)
+{
+    (void)unused;
+    prepare(3, 0, SYNC_OFF, 0);
+    for (unsigned i = 0; i < 3; i++) {
+        lab.nodes[i].config.declaration.failover = FAILOVER_DECLARED;
+    }
+    start();
+    const uint64_t kept_lsn = lab.nodes[0].pg.lsn;
+
+    lab_run(&lab, 1000);
+    lab.nodes[2].is_stream_cut = true;
+    lab_run(&lab, 3000);
+    for (unsigned i = 0; i < 3; i++) {
+        lab_power_off(&lab, i);
+    }
+    postgres_lose_wal(&lab.nodes[0], lab.nodes[0].pg.lsn - kept_lsn);
+    lab.sim->commits.has_bad_storage = true;
+    lab.nodes[2].is_stream_cut = false;
+    lab_power_on(&lab, 2);
+    for (unsigned i = 0; i < 2; i++) {
+        lab_power_off(&lab, 0);
+        lab_power_on(&lab, 0);
+        assert_waits(RULE_NEEDS_CONSENT);
+    }
+    lab_power_on(&lab, 1);
+    assert_true(lab_run_until_healthy(&lab, 0, LONG_MS));
+}
+
 /* ---- synchronous commits ---- */
 
 /* Nobody has run meanwhile who could remember how much the standby had. */
@@ -646,6 +677,7 @@ main(void)
         TEST(damage_shows_also_where_the_wal_ends_with_a_page),
         TEST(a_torn_record_costs_no_standby_a_restart),
         TEST(a_standby_that_does_not_get_over_a_torn_record_is_restarted),
+        TEST(no_restart_forgets_that_the_primary_has_lost_wal),
         TEST(a_standby_that_has_lost_confirmed_wal_is_not_promoted),
         TEST(sync_on_without_a_standby_promotes_none),
         TEST(a_second_failure_needs_no_operator_where_nothing_is_lost),
