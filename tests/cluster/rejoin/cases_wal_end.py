@@ -2,6 +2,7 @@
 
 HAWSER_WAL_END_SEEDS=A..B gives the sweep other cells.
 """
+import concurrent.futures
 import os
 import shutil
 import time
@@ -9,10 +10,11 @@ import time
 import clusters
 import lab as labs
 import shipped
-from harness import check, only_full, scenario
+from harness import check, only_full, scenario, wait_for
 from rejoinlab import Since
-from wal_ends import SEGMENT, Cell, arrange, draw, has_commit
+from wal_ends import SEGMENT, Cell, arrange, draw, has_commit, position
 
+INSERT = "INSERT INTO cells VALUES (txid_current()) RETURNING xid"
 SETTINGS = "autovacuum=off|wal_buffers=64kB|wal_writer_delay=10ms|wal_keep_size=32MB"
 
 
@@ -50,10 +52,10 @@ def play(run, lab, cell):
         other.start()
     new = lab.wait_primary() if cell.restarts else lab.wait_successor(old)
     began = time.monotonic()
-    xid = new.sql("INSERT INTO cells VALUES (txid_current()) RETURNING xid", seconds=20)
+    xid = new.sql(INSERT, seconds=20)
     new.power_off()
     run.note(f"{cell}: a commit after {time.monotonic() - began:.1f} s")
-    check(any(has_commit(n, new, xid) for n in lab.nodes if n is not new),
+    check(has_commit([n for n in lab.nodes if n is not new], new, xid),
           f"{cell}: no standby has the commit")
     for n in (ahead, other):
         check(not logs[n].said("PANIC|ev=clone|ev=rewind|ev=postgres_stopped"),
@@ -72,6 +74,35 @@ def a_failover_inside_a_record_loses_no_later_commit(run):
     play(run, lab, Cell("torn", length=200_000))
     play(run, lab, Cell("torn", length=16, death="crash"))
     play(run, lab, Cell("torn", page=1, length=3 * SEGMENT, other="segment", restarts=True))
+
+
+@scenario
+def a_standby_with_a_gap_at_the_fork_confirms_no_commit(run):
+    """An agent follows no link in pg_wal, and so cannot void the torn record here."""
+    lab = cluster(run)
+    old, *standbys = lab.nodes
+    wait_whole(lab)
+    check(any(arrange(Cell("torn", length=500_000), *lab.nodes) for _ in range(5)), "no torn end")
+    for n in standbys:
+        name = f"{1:08X}{position(n, 'pg_last_wal_receive_lsn') // SEGMENT:016X}"
+        labs.run("truncate", "-s", str(SEGMENT), f"{n.dir}/zeroes")
+        labs.run("ln", "-sf", f"{n.dir}/zeroes", f"{n.pgdata}/pg_wal/{name}")
+    old.power_off()
+    new = lab.wait_successor(old)
+    other, = (n for n in standbys if n is not new)
+    other.wait_logged("is ahead of the WAL flush position")
+
+    def commit():
+        xid = new.sql(INSERT, check=False, seconds=30)
+        return xid is None or has_commit([other], new, xid)
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        is_right = threads.submit(commit)
+        wait_for("the commit to wait", lambda: new.poll(
+            "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") != "0")
+        new.sql("SELECT pg_switch_wal()")
+        check(is_right.result(), "the only standby lacks an acknowledged commit")
+    check(has_commit([other], new, wait_for("a commit", lambda: new.sql(INSERT, check=False))),
+          "the standby has not closed its gap")
 
 
 def sweep(run, has_archive):

@@ -5,9 +5,10 @@ just behind a page's boundary leaves the standbys with a torn record, up to that
 """
 import contextlib
 import dataclasses
-import os
 import random
 import signal
+import tempfile
+from pathlib import Path
 
 import lab as labs
 from harness import wait_for
@@ -122,12 +123,21 @@ def stop_at_rest(process):
     wait_for("a process to rest", is_stopped_in_its_wait, every=0.005)
 
 
-def has_commit(node, primary, xid):
-    """pg_waldump gets from the beginning of the primary's timeline to that commit on the node."""
-    folder = f"{primary.pgdata}/pg_wal"
-    history = max(name for name in os.listdir(folder) if name.endswith(".history"))
-    with open(f"{folder}/{history}", encoding="ascii") as f:
-        fork = [line.split()[1] for line in f if line[0].isdigit()][-1]
-    return os.path.exists(f"{node.pgdata}/pg_wal/{history}") and "COMMIT" in labs.run(
-        f"{labs.BIN}/pg_waldump", "-p", f"{node.pgdata}/pg_wal", "-t", str(int(history[:8], 16)),
-        "-s", fork, "-x", xid, "-r", "Transaction", "-n", "1", check=False).stdout
+def has_commit(standbys, primary, xid):
+    """On one of them pg_waldump gets from the beginning of the primary's timeline to that commit.
+    It reads copies, because the standbys go on."""
+    history = max(Path(primary.pgdata).glob("pg_wal/*.history"))
+    fork = [line.split()[1] for line in history.read_text().splitlines() if line[:1].isdigit()][-1]
+    first = int(fork.removeprefix("0/"), 16) // SEGMENT
+    with tempfile.TemporaryDirectory() as copies:
+        for n in standbys:
+            for name in (f"{history.stem}{first + i:016X}" for i in range(3)):
+                with contextlib.suppress(FileNotFoundError):
+                    data = Path(n.pgdata, "pg_wal", name).read_bytes()
+                    if any(data[:2]):  # pg_waldump refuses a folder with an empty segment
+                        Path(copies, n.name).mkdir(exist_ok=True)
+                        Path(copies, n.name, name).write_bytes(data)
+        return any("COMMIT" in labs.run(
+            f"{labs.BIN}/pg_waldump", "-p", str(folder), "-t", str(int(history.stem, 16)), "-s",
+            fork, "-x", xid, "-r", "Transaction", "-n", "1", check=False).stdout
+            for folder in Path(copies).iterdir())

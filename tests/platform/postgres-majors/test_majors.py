@@ -31,3 +31,13 @@ def test_slots_with_postgresql_18(record_property):
                           "--no-build", "--jobs=1", "rejoin",
                           "an_invalidated_slot_holds_nothing_and_is_not_blamed",
                           "kept_data_open_whatever_slots_they_have")
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("major", [13, 17, 18])
+def test_the_ends_of_the_wal_with_postgresql(major, record_property):
+    majors.provide(major)
+    programs.run_counting(record_property, "tests/platform/postgres-majors/with", str(major),
+                          "./test", "--no-build", "--jobs=2", "rejoin",
+                          "a_failover_is_right_wherever_the_wal_ends",
+                          "a_failover_is_right_wherever_the_wal_ends_with_an_archive")
