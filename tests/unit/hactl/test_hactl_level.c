@@ -54,7 +54,7 @@ members_of_two_versions_are_told(void **state)
 
         if (i != 1) {
             (void)json_object_set_new(m, "version", json_string("0.2.0"));
-            (void)json_object_set_new(m, "level_highest", json_integer(9));
+            (void)json_object_set_new(m, "level_highest", json_integer(10));
         }
     }
     print_level(page, false, text, sizeof text);
@@ -64,7 +64,7 @@ members_of_two_versions_are_told(void **state)
                         "(0.1.0)\n");
     print_level(page, true, text, sizeof text);
     assert_non_null(strstr(text, "Level 10 waits for n2 (0.1.0)"));
-    (void)json_object_set_new(json_array_get(members, 1), "level_highest", json_integer(9));
+    (void)json_object_set_new(json_array_get(members, 1), "level_highest", json_integer(10));
     print_level(page, false, text, sizeof text);
     assert_non_null(strstr(text, "becomes final soon"));
     (void)json_object_set_new(level, "wish", json_string("held"));
