@@ -400,13 +400,30 @@ show_declared(size_t i, const char *golden)
 }
 
 static void
-a_person_consents_by_repeating_a_declaration_and_a_job_does_not(void **state)
+a_declaration_that_has_taken_effect_is_not_sent_anew(void **state)
 {
     struct said said;
 
     (void)state;
     show_declared(0, "status_primary_lost.json");
     show_declared(1, "status_primary_lost.json");
+    ASK(&said, "declare", "n2");
+    assert_int_equal(agents[0].n_posts, 1);
+    assert_null(strstr(agents[0].posted[0], "anew"));
+}
+
+static void
+a_person_consents_by_repeating_a_declaration_and_a_job_does_not(void **state)
+{
+    struct said said;
+
+    (void)state;
+    for (size_t i = 0; i < 2; i++) {
+        show_declared(i, "status_primary_lost.json");
+        json_t *declaration = json_object_get(agents[i].status, "declaration");
+
+        assert_int_equal(json_object_set_new(declaration, "is_pending", json_true()), 0);
+    }
     ASK(&said, "declare", "n2", "--number", "0");
     (void)setenv("HACTL_CONSENT_UNTIL", "1", 1);
     ASK(&said, "declare", "n2", "--number", "0");
@@ -741,6 +758,7 @@ main(int argc, char **argv)
         cmocka_unit_test(switchover_goes_to_the_successor_of_the_agents),
         cmocka_unit_test(switchover_means_it_though_it_was_said_before),
         cmocka_unit_test(a_caller_that_counts_on_the_primary_gives_no_consent),
+        cmocka_unit_test(a_declaration_that_has_taken_effect_is_not_sent_anew),
         cmocka_unit_test(a_person_consents_by_repeating_a_declaration_and_a_job_does_not),
         cmocka_unit_test(a_primary_that_is_cut_off_does_not_end_the_wait_for_its_successor),
         cmocka_unit_test(waiting_has_an_end),

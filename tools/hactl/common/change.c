@@ -570,8 +570,7 @@ is_without_consent(void)
            (until != NULL && until[0] != 0 && time(NULL) > strtoll(until, NULL, 10));
 }
 
-/* A person names the declared primary again, and it has never taken over. A start-up script may
- * repeat a declaration that has taken effect, and decides nothing by that. */
+/* A person names the declared primary again, and it has not taken over. */
 static bool
 repeats_open_wish(const struct options *o, const json_t *picture, const char *primary)
 {
@@ -581,7 +580,6 @@ repeats_open_wish(const struct options *o, const json_t *picture, const char *pr
                              picture_int(picture, "declaration.generation");
 
     return !is_stacks_job(o) && !is_outdated && is_declared(picture, primary) &&
-           picture_bool(picture, "declaration.is_pending") &&
            picture_int(picture, "reign.reign") != 0 &&
            strcmp(picture_text(picture, "reign.holder"), primary) != 0 &&
            (!is_answered || picture_head(picture)[0] == 0);
@@ -625,6 +623,8 @@ change_declare(struct context *c, enum exit_status (*then)(struct change *ch))
     change_resolve(best, c->options.words[0], primary);
     const json_t *newest = newest_declaration(&answers, best);
     const bool is_repeated = repeats_open_wish(&c->options, newest, primary);
+    /* A start-up script may repeat a declaration that has taken effect, and decides nothing. */
+    const bool insists = is_repeated && picture_bool(newest, "declaration.is_pending");
 
     generation = picture_int(newest, "declaration.generation");
     ch.is_planned = is_without_consent() || hears_primary(&ch, &answers);
@@ -636,7 +636,7 @@ change_declare(struct context *c, enum exit_status (*then)(struct change *ch))
     }
     status = post_patiently(&ch, primary, c->options.is_forced);
     /* The log takes no repetition for a consent. Only the first request has --number. */
-    if (status == EXIT_YES && is_repeated && !ch.is_planned && !c->options.is_forced) {
+    if (status == EXIT_YES && insists && !ch.is_planned && !c->options.is_forced) {
         status = post_patiently(&ch, primary, true);
     }
     if (status == EXIT_YES) {
