@@ -30,6 +30,14 @@ def emergency_commands_run_without_a_leader_of_the_swarm():
             yield f"{words}, {member}: {got}: {said}"
 
 
+def the_log_of_this_node_stands_in_where_swarm_gives_no_line():
+    for log, is_local in (("error from daemon in stream: node x is not available", True),
+                          ("hawser_database.0.x@node2    | ev=peer_down", False)):
+        got, said = hawser_on_a_swarm(RIGHT, "logs", **THERE, SETTINGS=TWO, MEMBER="c1", LOG=log)
+        if got != 0 or log not in said or ("logs --tail 200 c1" in said) != is_local:
+            yield f"{log}: {got}: {said}"
+
+
 def a_success_prints_no_errors():
     warning = ("image {0} could not be accessed on a registry to record\nits digest. Each node "
                "will access {0} independently,\npossibly leading to different nodes running "
@@ -60,4 +68,5 @@ def other_members_restart_tasks_only_where_the_agents_cannot_take_a_list():
 
 CHECKS = (emergency_commands_run_with_an_outdated_file,
           emergency_commands_run_without_a_leader_of_the_swarm, a_success_prints_no_errors,
+          the_log_of_this_node_stands_in_where_swarm_gives_no_line,
           other_members_restart_tasks_only_where_the_agents_cannot_take_a_list)
