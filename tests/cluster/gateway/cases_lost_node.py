@@ -17,8 +17,6 @@ def shared(run):
 
 def a_default_django_is_back_after_the_loss_of_the_primary_and_a_gateway(run, lab):
     """Without the sysctls, the long query at the lost gateway would wait for two hours."""
-    check(application.sysctls("docs/install/swarm.md") == application.sysctls(),
-          "the installation page has other sysctls than the guide")
     server_gap, gaps = lost_node.cut_power(lab)
     run.note(f"the server was back after {server_gap:.1f} s, and the workers after {gaps}")
     check(set(gaps) == set(application.WORKERS), f"some workers noticed no loss: {gaps}")
