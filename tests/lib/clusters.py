@@ -4,9 +4,11 @@ Each scenario has a cluster of its own, which is taken down afterwards. The logs
 stay, and the output names them.
 """
 import os
+import re
 import shutil
 import tempfile
 
+from gateways import GatewayLab
 import harness
 from harness import check
 import lab as labs
@@ -24,22 +26,37 @@ LACKS_LEDGER = ("SELECT to_regclass('hawser_ledger') IS NULL FROM pg_stat_wal_re
 labs.Lab.lets_stops_wait = False
 
 
+def gets_new_installation(nodeid):
+    older = re.sub("#.*", "", harness.read(f"{harness.ROOT}/tests/lib/older-defaults.txt")).split()
+    file = re.search(r"::test\[(\w+)\.", nodeid) or re.search(r"(\w+)\.py::", nodeid)
+    return file[1] not in older
+
+
 class Run(harness.Place):
     def __init__(self, name, args):
         super().__init__(name, args)
         self.dir = tempfile.mkdtemp(prefix=f"hw-{name[:13]}-", dir=harness.ROOM)
         os.chmod(self.dir, 0o755)  # PostgreSQL runs as another user
         self.labs = []
+        self.gateways = {}  # of each new installation
 
-    def cluster(self, nodes=3, failover=labs.FAILOVER, lease_ms=labs.LEASE_MS, witnesses=0,
-                env=None, start=True):
-        lab = labs.Lab(f"{self.dir}/c{len(self.labs)}", nodes=nodes, witnesses=witnesses,
-                       failover=failover, lease_ms=lease_ms, env=env)
+    def cluster(self, nodes=3, failover=None, lease_ms=labs.LEASE_MS, witnesses=0, env=None,
+                start=True, is_new=None):
+        """A new installation has the starting settings and, with `start`, the default gateway.
+        `is_new=False` gives the defaults of an older one, and no gateway."""
+        is_new = self.is_new if is_new is None else is_new
+        kind = GatewayLab if is_new and start else labs.Lab
+        lab = kind(f"{self.dir}/c{len(self.labs)}", nodes=nodes, witnesses=witnesses,
+                   failover=failover, lease_ms=lease_ms, env=env, is_new=is_new)
         self.labs.append(lab)
         lab.up()
         if start:
             # A second cluster must have another system identifier.
             template.start(lab) if len(self.labs) == 1 else lab.start()
+            if is_new:
+                lab.wait_healthy()
+                lab.start_gateways()
+                self.gateways[lab] = lab.gateways[0]
             wait_settled(lab)
         return lab
 
@@ -50,6 +67,9 @@ class Run(harness.Place):
             n.init and n.sql(LACKS_LEDGER, check=False) == "t" for n in lab.databases))
         w = lab.write(threads=threads, pause_us=pause_us, seconds=seconds)
         w.wait_acks(labs.boottime_ns())
+        if lab in self.gateways:
+            w.at_gateway = lab.traffic(self.gateways[lab].ip, writers=1, readers=0)
+            w.at_gateway.wait("W", labs.boottime_ns())
         return w
 
     def tell(self):
@@ -142,6 +162,10 @@ def raft_leader(lab):
 def no_two_primaries_and_none_lost(writers, lab, may_lose=False):
     """The end of every scenario with writers."""
     acks = writers.stop()
+    if through := getattr(writers, "at_gateway", None):
+        through.wait("W", labs.boottime_ns())
+        through.stop()
+        acks = acks + through.acks()
     two = labs.two_primaries(acks)
     check(not two, "two primaries: " + "; ".join(two[:3]))
     gone = labs.lost(acks, lab)

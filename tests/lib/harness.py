@@ -57,6 +57,8 @@ def only_full(function):
 class Place:
     """What a scenario gets, and what is said of it. A suite derives its own."""
 
+    is_new = False  # whether its clusters are new installations; conftest.py decides
+
     def __init__(self, name, args):
         self.name = name
         self.is_full = args.full

@@ -440,6 +440,8 @@ class Lab:
         starting = shipped.starting(nodes, witnesses) if is_new else {}
         usual_failover = starting.pop("HA_FAILOVER", FAILOVER)
         starting.pop("HA_GATEWAY_LOGINS", None)  # the lab's gateways have it already
+        if lease_ms != LEASE_MS:  # a short lease would take the place of the one that is asked for
+            starting.pop("HA_SHORT_LEASE_MS", None)
         self.dir = os.path.abspath(directory)
         self.prefix = prefix or own_prefix()
         self.failover = failover or usual_failover
@@ -680,6 +682,7 @@ class Writers:
 
     at = 0     # so many bytes of the file are read
     seen = ()  # what stands in them
+    at_gateway = None  # more clients, which know only a gateway
 
     def __init__(self, lab, seconds, threads, path, pause_us):
         self.lab = lab

@@ -32,7 +32,7 @@ def found(lab):
 
 
 def patient_lab(run, nodes):
-    lab = new_lab(run, nodes=nodes, gateways=0, bouncers=1, lease_ms=LEASE_MS,
+    lab = new_lab(run, nodes=nodes, gateways=0, bouncers=1, lease_ms=LEASE_MS, failover="declared",
                   env={"HA_SICK_MS": "0", "HA_PAUSE_MS": "30000"})
     lab.bouncers[0].env["HA_WAIT_MS"] = "600000"
     return lab

@@ -1,8 +1,9 @@
 """Pgpool-II and HAProxy follow the primary. What Pgpool sees is read with its own pcp_node_info.
 
-Most scenarios share one cluster of three databases and two witnesses with two gateways, an
-HAProxy, and a third gateway of PGPOOL_HOSTS that accepts and stays silent throughout. Each begins
-when all of it is healthy and all gateways see what is, and a failed one takes the cluster along.
+Most scenarios share a new installation of three databases with two gateways, an HAProxy, and a
+third gateway of PGPOOL_HOSTS that accepts and stays silent throughout. Each begins when all of it
+is healthy and all gateways see what is, and a failed one takes the cluster along. Those that are
+`balancing` share one with the older defaults, two witnesses, and one port for writes and reads.
 """
 import contextlib
 import os
@@ -19,12 +20,11 @@ import members
 import rest
 
 
-def shared(run):
+def shared(run, **more):
     """The cluster of most scenarios: healthy, and seen rightly by both gateways."""
     lab = SHARED["lab"]
     if lab is None:
-        lab = new_lab(run, gateways=2, haproxies=1, silent=True, witnesses=2, failover="auto",
-                      pgpool_env=gateways.BALANCED)
+        lab = new_lab(run, gateways=2, haproxies=1, silent=True, **more)
         lab.is_kept = False
         SHARED["lab"] = lab
         lab.up()
@@ -42,14 +42,37 @@ def sharing(function):
     return share(shared, function)
 
 
+def balanced(run):
+    return shared(run, is_new=False, witnesses=2, failover="auto", pgpool_env=gateways.BALANCED)
+
+
+def balancing(function):
+    wrapped = share(balanced, function)
+    wrapped.is_on_second_cluster = True
+    return wrapped
+
+
+def in_flight(lab):
+    """So many acknowledged rows a crash may lose."""
+    return 0 if "HA_SYNC" in lab.env else 10
+
+
+def on_both(function):
+    """The scenario on a new installation, and a second one with balancing."""
+    def again(run, lab):
+        function(run, lab)
+    again.__name__ = f"{function.__name__}_with_balancing"
+    balancing(again)
+    return sharing(function)
+
+
 # ---- how it starts, and what its own tools and files say ----
 
 @scenario
 def a_gateway_waits_for_the_primary_and_starts_as_the_agents_say(run):
     """Started before anybody else; files 0600; no secret in argv, environment, log."""
     claim(shared)
-    lab = new_lab(run, gateways=2, haproxies=1, silent=True, witnesses=2, failover="auto",
-                  pgpool_env=gateways.BALANCED)
+    lab = new_lab(run, gateways=2, haproxies=1, silent=True)
     lab.is_kept = True
     SHARED["lab"] = lab
     lab.up()
@@ -88,10 +111,10 @@ def a_gateway_waits_for_the_primary_and_starts_as_the_agents_say(run):
     run.dir += "/nothing"
 
 
-@sharing
+@on_both
 def logins_reads_and_writes_go_where_they_belong(run, lab):
-    """An application logs in; reads are spread, writes never reach a standby; health; and what
-    `hactl` says for clients without a gateway."""
+    """An application logs in; only balancing spreads reads; writes never reach a standby; health;
+    and what `hactl` says for clients without a gateway."""
     g = lab.gateways[0]
     p = lab.wait_primary()
     hashed = p.sql("SELECT left(rolpassword, 14) FROM pg_authid WHERE rolname = 'postgres'")
@@ -105,10 +128,11 @@ def logins_reads_and_writes_go_where_they_belong(run, lab):
     begun = labs.boottime_ns()
     labs.wait_for("30 reads and 30 writes", lambda: len(t.lines("R")) > 30
                   and len(t.lines("W")) > 30, 60)
-    for n in lab.databases:
+    readers = lab.databases if lab.pgpool_env == gateways.BALANCED else [p]
+    for n in readers:
         t.wait("R", 0, host=n.ip)
     t.stop()
-    check({w[3] for w in t.lines("R")} == {n.ip for n in lab.databases}, "reads are not spread")
+    check({w[3] for w in t.lines("R")} == {n.ip for n in readers}, "reads went elsewhere")
     check({w[3] for w in t.lines("W")} == {p.ip}, "a write went elsewhere")
     check(not t.lines("w", begun), f"writes failed: {t.lines('w', begun)[:3]}")
     g.wait_well(f"the primary is {p.ip}")
@@ -123,7 +147,7 @@ def logins_reads_and_writes_go_where_they_belong(run, lab):
         check(done.stdout.strip() in servers, f"hactl {words}: {done.stdout}{done.stderr}")
 
 
-@sharing
+@balancing
 def our_pcp_says_what_pgpools_own_tools_say(_run, lab):
     """The oracle: node count, node info, detach, attach; the manual's commands as written."""
     g = lab.gateways[1]
@@ -185,7 +209,7 @@ def move(lab, how, old):
         check(done.returncode == 0, f"hactl switchover: {done.stderr}")
 
 
-@sharing
+@on_both
 def writes_follow_the_primary_wherever_it_goes(run, lab):
     """Power, cut, freeze, crash, switchover; two gateways and HAProxy see each."""
     g, h = lab.gateways[0], lab.haproxies[0]
@@ -232,11 +256,11 @@ def writes_follow_the_primary_wherever_it_goes(run, lab):
     wrong = [w for w in reads.lines("R") if w[4] != "t"
              and not any(a <= int(w[2]) and int(w[1]) < b + CHECKED_NS for a, b in moves)]
     check(not wrong, f"HAProxy's read port led to a primary: {wrong[:3]}")
-    acks, gone = audit(lab, t, also, ha, reads, may_lose=10, unaware=unaware)
+    acks, gone = audit(lab, t, also, ha, reads, may_lose=in_flight(lab), unaware=unaware)
     run.note(f"{len(acks)} writes, {len(t.lines('R'))} reads, {len(gone)} not there")
 
 
-@sharing
+@on_both
 def a_stale_primary_is_never_attached_and_takes_no_write(run, lab):
     """A former primary by hand, without agent and fence: port open, not in recovery."""
     g = lab.gateways[0]
@@ -283,10 +307,10 @@ def a_stale_primary_is_never_attached_and_takes_no_write(run, lab):
     old.power_off()
     old.start()
     lab.wait_healthy()
-    audit(lab, t, may_lose=10)
+    audit(lab, t, may_lose=in_flight(lab))
 
 
-@sharing
+@balancing
 def two_servers_whose_packets_are_dropped_at_once(run, lab):
     """The primary and a standby are black holes: the search must not hang on the second."""
     g = lab.gateways[0]
@@ -306,7 +330,7 @@ def two_servers_whose_packets_are_dropped_at_once(run, lab):
     lab.heal()
     lab.wait_healthy()
     g.wait_right()
-    audit(lab, t, may_lose=10)
+    audit(lab, t, may_lose=in_flight(lab))
 
 
 def look_up(lab, g, name):
@@ -327,7 +351,7 @@ def look_up(lab, g, name):
     return p
 
 
-@sharing
+@balancing
 def a_primary_whose_packets_are_dropped_while_relations_are_looked_up(run, lab):
     """Pgpool asks the primary what it does not know of a relation; who waits there for an answer
     that never comes must keep nobody else waiting."""
@@ -352,7 +376,7 @@ def a_primary_whose_packets_are_dropped_while_relations_are_looked_up(run, lab):
     lab.heal()
     lab.wait_healthy()
     g.wait_right()
-    audit(lab, t, may_lose=10)
+    audit(lab, t, may_lose=in_flight(lab))
 
 
 def deafen(gateway):
@@ -370,7 +394,7 @@ def hear(gateway):
     gateway.exec("nft", "delete", "table", "inet", "quiet")
 
 
-@sharing
+@balancing
 def reads_go_on_while_there_is_no_primary(run, lab):
     """Paused, so nobody is appointed; the primary's node is off. One gateway is told by the agents,
     the other, which none of them reaches, hears it from its hapool."""
@@ -396,7 +420,7 @@ def reads_go_on_while_there_is_no_primary(run, lab):
     hear(quiet)
     lab.wait_healthy()
     for t in traffics:  # a standby refuses writes meanwhile
-        audit(lab, t, may_lose=10, refused=len(t.lines("w")))
+        audit(lab, t, may_lose=in_flight(lab), refused=len(t.lines("w")))
 
 
 # ---- standbys that fail ----
@@ -419,7 +443,7 @@ def hold(node, what, sig):
 
 
 @only_full
-@sharing
+@balancing
 def a_frozen_standby_stops_neither_writes_nor_reads(run, lab):
     """SIGSTOP: it accepts connections and says nothing. Pgpool opens one to each attached server
     for each new session, so new sessions wait until it is detached; that must come soon."""
@@ -457,7 +481,7 @@ def a_frozen_standby_stops_neither_writes_nor_reads(run, lab):
 
 
 @only_full
-@sharing
+@balancing
 def a_standby_that_lags_serves_no_reads_until_it_caught_up(run, lab):
     """It streams, and replays nothing. Pgpool's own columns do not show it."""
     g = lab.gateways[0]
@@ -502,7 +526,7 @@ def a_standby_that_lags_serves_no_reads_until_it_caught_up(run, lab):
 
 # ---- gateways that fail ----
 
-@sharing
+@on_both
 def a_gateway_restarted_in_the_middle_and_one_that_no_agent_reaches(run, lab):
     """One is killed and started during a failover; of the other hapool alone repairs."""
     g, quiet = lab.gateways
@@ -533,7 +557,7 @@ def a_gateway_restarted_in_the_middle_and_one_that_no_agent_reaches(run, lab):
                   lambda: lab.views()[1].get(quiet.ip, {}).get("is_reached"), 30)
     old.start()
     lab.wait_healthy()
-    audit(lab, t, also, may_lose=10)
+    audit(lab, t, also, may_lose=in_flight(lab))
 
 
 @sharing
@@ -575,8 +599,7 @@ def a_gateway_on_the_side_of_the_minority(_run, lab):
     lab.wait_healthy()
     alone.wait_right()
     also.wait("W", labs.boottime_ns(), host=new.ip)
-    # What the old primary acknowledged until its lease ended had no standby any more.
-    audit(lab, t, also, may_lose=10 + len([w for w in also.lines("W", begun) if w[3] == old.ip]))
+    audit(lab, t, also)
 
 
 @only_full

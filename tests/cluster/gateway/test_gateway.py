@@ -17,4 +17,5 @@ def place_type():
     gatewaylab.drop_shared()
 
 
-test = collect.test_of(collect.scenarios(__file__, "cases_*.py"))
+test = collect.test_of(sorted(collect.scenarios(__file__, "cases_*.py"),
+                              key=lambda f: (f.__module__, hasattr(f, "is_on_second_cluster"))))

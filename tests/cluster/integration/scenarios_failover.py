@@ -1,4 +1,7 @@
-"""Switchover, failover, fencing: the primary dies, freezes, is cut off, hands over."""
+"""Switchover, failover, fencing: the primary dies, freezes, is cut off, hands over.
+
+Synchronous commits would hide a broken fence or handover, so those are tried with is_new=False.
+"""
 import os
 import signal
 
@@ -16,7 +19,7 @@ def declare(lab, node):
 def switchovers_in_a_row_lose_nothing(run):
     """Switchovers under 8 writers, the role going around: no acknowledged write is missing.
     Each costs one start of a server, and no other program."""
-    lab = run.cluster()
+    lab = run.cluster(is_new=False)
     w = run.writers(lab)
     before = {node: len(node.log_text()) for node in lab.nodes}
     for node in lab.nodes:
@@ -91,9 +94,9 @@ def fail_over(run, deed, undo=lambda lab: None, failover="auto", **more):
     undo(lab)
     lab.wait_healthy()
     check(lab.wait_primary() is not old, "the old primary took the role back")
-    acks, gone = no_two_primaries_and_none_lost(w, lab, may_lose=True)
+    acks, gone = no_two_primaries_and_none_lost(w, lab, may_lose="HA_SYNC" not in lab.env)
     run.note(f"outage {labs.outage_ms(acks, at):.0f} ms, {len(acks)} acknowledged, "
-             f"{len(gone)} lost (asynchronous)")
+             f"{len(gone)} lost")
     last = max(a.received for a in acks if a.host == old.ip)
     return lab, acks, done, last
 
@@ -102,14 +105,14 @@ def fail_over(run, deed, undo=lambda lab: None, failover="auto", **more):
 def postmaster_killed(run):
     """kill -9 of the primary's postmaster, auto: another takes over, nothing is lost."""
     lab, acks, _, _ = fail_over(run, lambda lab, n: n.kill_postmaster(),
-                                env={"HA_LAST_MILE_MS": "60000"})
+                                env={"HA_LAST_MILE_MS": "60000"}, is_new=False)
     check(not labs.lost(acks, lab), "acknowledged writes are lost")
 
 
 @scenario
 def postmaster_killed_under_declared_restarts_in_place(run):
     """kill -9 of the postmaster under `declared`: the same primary serves again."""
-    lab = run.cluster()
+    lab = run.cluster(failover="declared")
     w = run.writers(lab)
     n1 = lab.wait_primary()
     server = n1.postmaster()
@@ -141,10 +144,10 @@ def node_powered_off(run):
               undo=lambda lab: [n.start() for n in lab.nodes if n.init is None])
 
 
-def cut_holds(run, one_way):
+def cut_holds(run, one_way, is_new=False):
     """The cut primary stops within its lease; nobody answers before; it heals."""
     _, acks, at, last = fail_over(run, lambda lab, n: lab.cut(n, one_way=one_way),
-                                  undo=lambda lab: lab.heal())
+                                  undo=lambda lab: lab.heal(), is_new=is_new)
     check(last - at <= 2_200_000_000,
           f"the cut primary acknowledged {(last - at) / 1e6:.0f} ms after the cut, lease 2000 ms")
     run.note(f"last acknowledgement of the cut primary: {(last - at) / 1e6:.0f} ms after the cut")
@@ -155,6 +158,12 @@ def cut_holds(run, one_way):
 def primary_cut_off(run):
     """All packets between the primary and the others are dropped."""
     cut_holds(run, None)
+
+
+@scenario
+def a_new_installation_loses_nothing_in_a_partition(run):
+    """The gateway still reaches the old primary."""
+    cut_holds(run, None, is_new=True)
 
 
 @scenario
@@ -172,7 +181,7 @@ def primary_cut_off_one_way_in(run):
 @scenario
 def answers_that_come_late_make_no_lease(run):
     """Grants reach the primary's frozen agent; when it wakes, another reigns: they are void."""
-    lab = run.cluster(lease_ms=4000)
+    lab = run.cluster(lease_ms=4000, is_new=False)
     n1, n2, _ = lab.nodes
     w = run.writers(lab)
     lab.cut(n1, one_way="in")  # a question each second gets out, and no answer in
@@ -198,7 +207,7 @@ def answers_that_come_late_make_no_lease(run):
 @scenario
 def declared_policy_promotes_nobody_by_itself(run):
     """A dead primary under `declared`: writes wait; a declaration promotes; the old one follows."""
-    lab = run.cluster()
+    lab = run.cluster(is_new=False)
     n1, n2, _ = lab.nodes
     w = run.writers(lab)
     lab.cut(n1)
@@ -219,7 +228,7 @@ def declared_policy_promotes_nobody_by_itself(run):
 @scenario
 def the_status_says_how_to_have_a_primary_again(run):
     """`declared`, the primary dies, then the next one cannot start: what status says ends both."""
-    lab = run.cluster()
+    lab = run.cluster(is_new=False)
     n1 = lab.wait_primary()
     w = run.writers(lab)
     labs.wait_for("exit status 0 with a primary", lambda: lab.hactl("status").returncode == 0)
@@ -252,7 +261,7 @@ def the_status_says_how_to_have_a_primary_again(run):
 @scenario
 def the_declared_successor_fetches_what_it_lacks(run):
     """The declared one lags behind another standby when the primary dies: it fetches first."""
-    lab = run.cluster()
+    lab = run.cluster(failover="declared")
     n1, n2, n3 = lab.nodes
     w = run.writers(lab)
     lab.cut(n2, peers=[n1])  # n2 hears n3 still, but no more WAL from the primary
@@ -267,8 +276,7 @@ def the_declared_successor_fetches_what_it_lacks(run):
     lab.wait_healthy()
     w.wait_acks(labs.boottime_ns())
     check("fetching the newest WAL" in n2.log_text(), "it did not fetch")
-    acks, gone = no_two_primaries_and_none_lost(w, lab, may_lose=True)
-    run.note(f"{len(acks)} acknowledged, {len(gone)} lost (in flight at the power loss)")
+    no_two_primaries_and_none_lost(w, lab)
 
 
 @scenario
@@ -310,7 +318,7 @@ def two_members_primary_dies(run):
 @scenario
 def a_hand_promoted_replica_is_put_down(run):
     """pg_promote() by hand on a replica: it acknowledges nothing, and is rebuilt."""
-    lab = run.cluster()
+    lab = run.cluster(is_new=False)
     n2 = lab.nodes[1]
     w = run.writers(lab)
     n2.exec("setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "psql", "-h",
@@ -330,6 +338,6 @@ def agent_frozen(run):
     def undo(lab):
         for n in lab.nodes:
             n.kill_agent(signal.SIGCONT)
-    _, _, at, last = fail_over(run, deed, undo)
+    _, _, at, last = fail_over(run, deed, undo, is_new=False)
     check(last - at <= 2_200_000_000,
           f"acknowledged {(last - at) / 1e6:.0f} ms after the freeze, lease 2000 ms")
