@@ -172,7 +172,8 @@ begin(struct probe *p, const struct probe_place *place)
 {
     const struct hapool_fact *fact = place->fact;
     const struct hapool_driver *driver = place->driver;
-    const bool is_serving = place->is_running && fact->is_opened;
+    const bool has_server = fact->is_opened || fact->has_standby_leader;
+    const bool is_serving = place->is_running && has_server;
     const bool is_closed = is_serving && driver->is_closed != NULL && driver->is_closed();
     const unsigned n_free =
         is_serving && driver->count_free != NULL ? driver->count_free(place->config) : 2;
@@ -183,7 +184,7 @@ begin(struct probe *p, const struct probe_place *place)
         return;
     }
     if (!is_serving) {
-        finish(p, place, fact->is_opened ? "it has not started yet" : "it knows no primary");
+        finish(p, place, has_server ? "it has not started yet" : "it knows no primary");
         return;
     }
     p->login_at = fact->reign != p->reached ? 0 : p->login_at;
@@ -194,6 +195,9 @@ begin(struct probe *p, const struct probe_place *place)
         p->reached = p->reign;
         p->next_at = clock_ms() + EVERY_MS;
         tell(p, place, n_free == 0 ? place->config->n_children : 0, false);
+    } else if (fact->has_standby_leader) { /* PgBouncer would hold a login until a promotion */
+        p->login_at = 0;
+        knock(p, place);
     } else if (is_closed || clock_ms() >= p->login_at) {
         log_in(p, place);
     } else {

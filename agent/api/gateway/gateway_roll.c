@@ -284,6 +284,7 @@ gateway_roll_status_json(const struct gateway_roll *roll,
                          struct gateway_primary primary,
                          struct mono now)
 {
+    const char *good = primary.since.ms != 0 ? "it leads to the primary" : "it answers";
     json_t *list = json_array();
 
     for (const struct gateway_entry *g = roll->at; g < roll->at + roll->n; g++) {
@@ -293,7 +294,7 @@ gateway_roll_status_json(const struct gateway_roll *roll,
         put_text(o, "host", g->host);
         put_text(o, "kind", KINDS[g->kind].title);
         put_bool(o, "is_serving", works);
-        put_text(o, "why", works ? "it leads to the primary" : gateway_roll_why(g, now));
+        put_text(o, "why", works ? good : gateway_roll_why(g, now));
         (void)json_array_append_new(list, o);
     }
     return list;
