@@ -10,6 +10,7 @@ import harness
 import queueing
 import selection
 import summary
+import waiting
 from naming import name_of
 
 HAS_FAILED = pytest.StashKey[bool]()
@@ -17,8 +18,11 @@ HAS_FAILED = pytest.StashKey[bool]()
 
 def pytest_addoption(parser):
     add = parser.getgroup("hawser").addoption
-    add("--tier", dest="tiers", action="append", default=[], choices=[*selection.TIERS, "slice"])
-    add("--slice", type=int, default=0)
+    add("--tier", dest="tiers", action="append", default=[], choices=selection.TIERS)
+    add("--history", default=os.devnull)
+    add("--commit")
+    add("--began", type=float, default=0)
+    add("--minutes", type=float, default=0)
     add("--part", choices=["first", "second"], help="of a run that goes on in the Debian 13")
     add("--name", action="append", default=[])
     add("--only", default="")
@@ -57,6 +61,8 @@ def pytest_runtest_makereport(item, call):
     is_fault = isinstance(error, harness.Missing) and os.environ.get("CI")
     if isinstance(error, harness.Skip) and not is_fault:
         report.outcome, report.longrepr = "skipped", (*item.location[:2], str(error))
+    if report.failed:
+        report.load = waiting.MACHINE.verdict(since=call.start)
     item.stash[HAS_FAILED] = item.stash.get(HAS_FAILED, False) or report.failed
 
 

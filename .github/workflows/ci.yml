@@ -22,7 +22,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        command: [./test, ./test wide, ./test slice]
+        command: [./test, ./test ci, ./test wide]
     container:
       image: debian:12
       options: --privileged --init --shm-size 4g

@@ -2,6 +2,7 @@
 import contextlib
 import fcntl
 import os
+import time
 
 import pytest
 from xdist.scheduler import LoadScopeScheduling
@@ -9,12 +10,14 @@ from xdist.workermanage import NodeManager
 
 import enclosure
 import harness
+import history
 from naming import label_of
-from suites import SUITES, suite_of
+from suites import SUITES, WEIGHT_PER_PROCESSOR, suite_of
 
 # A test whose name begins so waits for no clock. These follow each other in one process, on the
 # processor time that the clusters leave.
 COMPUTING = "::test_computing"
+CAPACITY = WEIGHT_PER_PROCESSOR * len(os.sched_getaffinity(0))
 
 
 class Queue(LoadScopeScheduling):
@@ -25,7 +28,7 @@ class Queue(LoadScopeScheduling):
             return COMPUTING
         suite = suite_of(nodeid)
         return {"all": suite, "file": f"{suite} {label_of(nodeid).partition('.')[0]}",
-                "none": nodeid}[SUITES[suite].together]
+                "none": nodeid, "engines": "engines"}[SUITES[suite].together]
 
     def remove_node(self, node):
         """A test that has killed its process has failed. xdist would run it again and again."""
@@ -58,12 +61,35 @@ def locked(name, how):
         yield
 
 
+def weight_of(item):
+    suite = SUITES[suite_of(item.nodeid)]
+    if item.get_closest_marker("alone"):
+        return CAPACITY
+    return suite.weight if suite.needs_root else 0
+
+
+def take_shares(stack, weight):
+    """Each share of the machine is a lock, which a process that dies gives back. No other test
+    begins while this one waits, or light tests would keep a heavy one out for ever."""
+    with locked("entrance", fcntl.LOCK_EX):
+        while weight:
+            for share in range(CAPACITY):
+                with contextlib.suppress(BlockingIOError):
+                    stack.enter_context(locked(f"share{share}", fcntl.LOCK_EX | fcntl.LOCK_NB))
+                    weight -= 1
+                    break
+            else:
+                time.sleep(0.1)
+
+
 @pytest.hookimpl(hookwrapper=True, tryfirst=True)
 def pytest_runtest_protocol(item):
-    """A test that is marked `alone` waits for those that run, and none begins meanwhile."""
     with contextlib.ExitStack() as stack:
-        if COMPUTING not in item.nodeid:
-            with locked("entrance", fcntl.LOCK_EX):
-                is_alone = item.get_closest_marker("alone")
-                stack.enter_context(locked("machine", fcntl.LOCK_EX if is_alone else fcntl.LOCK_SH))
+        if weight_of(item):
+            take_shares(stack, weight_of(item))
         yield
+
+
+@pytest.hookimpl(specname="pytest_runtest_protocol", tryfirst=True)
+def pytest_leave_to_the_next_piece(item):
+    return history.is_time_up(item.config.option) or None

@@ -5,24 +5,29 @@ import pytest
 
 import features
 import sequel
-import slices
 from harness import ROOM
+from history import History
 from naming import label_of, name_of
 from suites import SUITES, suite_of
 
-TIERS = ("quick", "default", "wide", "full")
-PASSED = "hawser/passed-at-full-size"  # a key of pytest's cache
+TIERS = ("quick", "default", "ci", "wide", "full")
 
 
 def tiers_of(item):
     return {tier for tier in TIERS if item.get_closest_marker(tier)}
 
 
+def keys_of(table):
+    return {test for tests in table.values() for test in tests}
+
+
 def mark_tiers(items):
-    wanted = {test for tests in features.TESTS.values() for test in tests}
+    default, in_ci = keys_of(features.TESTS), keys_of(features.IN_CI)
     for item in items:
-        if key_of(item) in wanted:
+        if key_of(item) in default:
             item.add_marker("default")
+        elif key_of(item) in in_ci:
+            item.add_marker("ci")
         elif not tiers_of(item):
             item.add_marker("wide")
 
@@ -42,12 +47,6 @@ def is_chosen(item, options):
     return bool(tiers_of(item) & set(options.tiers or ["default"]))
 
 
-def in_slices(items, number):
-    """The ids of one slice of the wide tier, and of one of the long tier."""
-    return {nodeid for tier in ("wide", "full") for nodeid in slices.choose(
-        [item.nodeid for item in items if tiers_of(item) == {tier}], number)}
-
-
 def key_of(item):
     return f"{suite_of(item.nodeid)} {name_of(item.nodeid)}"
 
@@ -59,25 +58,44 @@ def is_on_debian_13(item):
         and file not in features.FILES_ON_THIS_MACHINE)
 
 
-def is_on_this_machine(item, options):
-    is_repeated = options.full and "default" in tiers_of(item)
-    return key_of(item) not in features.ON_DEBIAN_13 and (
-        not is_on_debian_13(item) or key_of(item) in features.ON_BOTH_SYSTEMS or is_repeated)
+def divide(items, options):
+    """(the tests for this machine, those for the Debian 13). ./test runs its scenarios with this
+    machine's versions, so the tier ci repeats them with those of the image."""
+    chosen = [item for item in items if is_chosen(item, options)]
+    if not options.part:
+        return chosen, []
+    twice = [item for item in items if key_of(item) in keys_of(features.TESTS)]
+    again = twice if options.tiers == ["ci"] and not (options.names or options.only) else []
+    return ([item for item in chosen
+             if not is_on_debian_13(item) or (options.full and item in twice)],
+            [item for item in items if is_on_debian_13(item) and item in chosen + again])
+
+
+def stalest_first(here, there, options):
+    """The Debian 13 comes last in a piece, so tests that are fresher than its own must wait."""
+    if not here and not there:
+        raise pytest.UsageError("no test fits that choice")
+    history = History(options)
+    here, there = history.due(here, False), history.due(there, True)
+    sequel.leave(ROOM, "n_due", len(here) + len(there))
+    if options.minutes and there:
+        here = {item: ran for item, ran in here.items() if ran <= min(there.values())}
+    return sorted(here, key=here.get), sorted(there, key=there.get)
 
 
 def choose(items, options):
     if options.part == "second":
-        left = sequel.take(ROOM, "tests")
-        chosen = [item for item in items if item.nodeid in left]
-        assert len(chosen) == len(left), "the Debian 13 collects other tests than this machine"
-        return chosen
+        by_id = {item.nodeid: item for item in items}
+        return [by_id[nodeid] for nodeid in sequel.take(ROOM, "tests")]
     refuse_unknown(items, options.names)
-    sliced = in_slices(items, options.slice) if "slice" in options.tiers else set()
-    chosen = [item for item in items if is_chosen(item, options) or item.nodeid in sliced]
-    if options.part == "first":
-        sequel.leave(ROOM, "tests", [item.nodeid for item in chosen if is_on_debian_13(item)])
-        return [item for item in chosen if is_on_this_machine(item, options)]
-    return chosen
+    # Those that need the machine to themselves come last, when the others have ended anyway.
+    here, there = divide(sorted(items, key=lambda item: bool(item.get_closest_marker("alone"))),
+                         options)
+    if options.resume:
+        here, there = stalest_first(here, there, options)
+    if options.part:
+        sequel.leave(ROOM, "tests", [item.nodeid for item in there])
+    return here
 
 
 def refuse_unknown(items, names):
@@ -100,15 +118,13 @@ def pytest_generate_tests(metafunc):
 def pytest_collection_modifyitems(config, items):
     options = config.option
     mark_tiers(items)
-    done = set(config.cache.get(PASSED, [])) if options.resume else set()
-    chosen = [item for item in choose(items, options) if item.nodeid not in done]
+    chosen = choose(items, options)
     for first in [item for item in items if item.get_closest_marker("prerequisite")]:
-        if first not in chosen and any(item.module is first.module for item in chosen):
-            chosen.append(first)
+        at = next((i for i, item in enumerate(chosen) if item.module is first.module), None)
+        if at is not None:
+            chosen[at:] = [first, *(item for item in chosen[at:] if item is not first)]
     config.hook.pytest_deselected(items=[item for item in items if item not in chosen])
-    # Those that need the machine to themselves come last, when the others have ended anyway.
-    items[:] = sorted((item for item in items if item in chosen),
-                      key=lambda item: bool(item.get_closest_marker("alone")))
+    items[:] = chosen
     if options.collectonly:
         for item in items:
             print(f"{suite_of(item.nodeid):12} {name_of(item.nodeid)} "

@@ -11,9 +11,9 @@ import time
 import pytest
 
 import harness
+import history
 import sequel
 from naming import name_of
-from selection import PASSED
 from suites import suite_of
 
 LOGS = pathlib.Path(harness.ROOT, "build/test-logs")
@@ -25,7 +25,8 @@ def reason_of(report):
     if report.skipped:
         return report.longrepr[2].removeprefix("Skipped: ")
     crash = getattr(report.longrepr, "reprcrash", None)
-    return " ".join((crash.message if crash else report.longreprtext).split())[:REASON_MAX]
+    text = " ".join((crash.message if crash else report.longreprtext).split())[:REASON_MAX]
+    return f"{text} [{report.load}]" if hasattr(report, "load") else text
 
 
 class Summary:
@@ -36,11 +37,13 @@ class Summary:
         self.counts = collections.Counter()
         self.seconds = collections.Counter()
         self.unusual = []
-        self.passed = config.cache.get(PASSED, []) if config.option.resume else []
+        self.history = history.History(config.option)
+        self.n_done = 0
         self.is_finished = False
         self.is_second = config.option.part == "second"
         if self.is_second:
-            self.began, counts, seconds, self.unusual = sequel.take(harness.ROOM, "results")
+            self.began, counts, seconds, self.unusual, self.n_done = sequel.take(
+                harness.ROOM, "results")
             self.counts.update(counts)
             self.seconds.update(seconds)
 
@@ -49,11 +52,6 @@ class Summary:
         if not (self.config.option.resume or self.is_second or "PYTEST_CURRENT_TEST" in os.environ):
             shutil.rmtree(LOGS, ignore_errors=True)
         LOGS.mkdir(parents=True, exist_ok=True)
-        self.note_progress()
-
-    def note_progress(self):
-        if self.config.option.full:
-            self.config.cache.set(PASSED, self.passed)
 
     @pytest.hookimpl(hookwrapper=True)
     def pytest_report_teststatus(self):
@@ -83,9 +81,13 @@ class Summary:
         self.seconds[suite] += seconds
         if odd:
             self.unusual.append(f"{outcome.upper():8} {name}: {reason_of(odd)}")
-        if outcome != "failed":
-            self.passed.append(nodeid)
-            self.note_progress()
+        before = self.history.of(nodeid, self.is_second)
+        is_same_commit = before["commit"] == self.config.option.commit
+        if not odd and is_same_commit and before["outcome"] == "failed":
+            self.unusual.append(f"UNSTEADY {name}: it has failed on this commit, and passes now")
+        self.history.add(nodeid, self.is_second, outcome)
+        # A prerequisite runs in each piece.
+        self.n_done += outcome != "failed" and (not is_same_commit or before["outcome"] == "failed")
         line = f"{outcome:8} {name} ({suite}, {seconds:.1f} s)"
         story = "".join(f"    {text}\n" for text in reports[-1].capstdout.splitlines())
         with open(LOGS / f"{suite}.log", "a", encoding="utf-8") as log:
@@ -98,10 +100,14 @@ class Summary:
 
     def pytest_unconfigure(self):
         """The end of a long output is what people and CI keep, so each reason is repeated there."""
+        if history.is_time_up(self.config.option):
+            sequel.leave(harness.ROOM, "tests", [])
         if self.config.option.part == "first" and sequel.take(harness.ROOM, "tests"):
             sequel.leave(harness.ROOM, "results",
-                         [self.began, self.counts, self.seconds, self.unusual])
+                         [self.began, self.counts, self.seconds, self.unusual, self.n_done])
             return
+        if (n_due := sequel.take(harness.ROOM, "n_due")) is not None:
+            print(f"still to pass on {self.config.option.commit}: {max(0, n_due - self.n_done)}")
         if not self.is_finished or not self.counts:
             return
         by_suite = (f"{suite} {seconds:.0f}" for suite, seconds in self.seconds.most_common())

@@ -17,6 +17,11 @@ def test_computing_some_drills(world, record_property):
                           "--quiet")
 
 
+@pytest.mark.ci
+def test_computing_some_histories_of_every_kind(record_property):
+    programs.run_counting(record_property, "tests/sim/run", "--short", is_idle=True)
+
+
 def test_computing_histories_of_every_kind(pytestconfig, record_property):
     programs.run_counting(record_property, "tests/sim/run", *["--full"] * pytestconfig.option.full,
                           is_idle=True)

@@ -1,15 +1,16 @@
 """Builds Hawser and runs its tests. The last line is "N passed, N failed, N skipped".
 
     ./test quick                     unit tests and lint, without root
-    ./test                           every feature at least once, on real servers
+    ./test                           also the mission and the guarantees, on real servers
+    ./test ci                        what .ci/run adds to that
     ./test wide                      the other ordinary tests
-    ./test slice [--slice N]         a few wide and long tests, chosen by the commit
-    ./test --full [--resume]         everything at full size; takes hours
+    ./test --full                    everything at full size; takes hours
+    ./test --full --resume --minutes 30   a piece of that, the stalest tests first
     ./test fence gateway             those suites, by name or folder; --list has all
     ./test integration agent_frozen  one test; `./test integration --list` names all
 
 Five suites run last, in a Debian 13 like the default image: fence, integration, gateway, backup
-and findings.
+and findings. The default tier alone needs no Debian 13.
 Other options go to pytest, such as --lf, -x or --durations=20.
 """
 import argparse
@@ -49,20 +50,22 @@ def parse() -> argparse.Namespace:
     add("words", nargs="*", metavar="WORD", help="a tier, suites, and names of tests")
     add("--list", action="store_true", help="name the tiers and suites, or the chosen tests")
     add("--full", action="store_true", help="also the long tests, and all at full size")
-    add("--resume", action="store_true", help="with --full: leave out what passed in the last run")
+    add("--resume", action="store_true", help="with --full: leave out what passed on this commit")
+    add("--minutes", type=float, metavar="N", help="with --resume: begin no test after that time")
     add("--only", metavar="TEXT", help="the tests whose file.name contains this text")
     add("--repeat", type=int, default=1, metavar="N", help="run each test so often")
     add("--jobs", type=int, metavar="N", help="so many tests at a time")
     add("--keep", action="store_true", help="leave the directories of the clusters")
     add("--no-build", action="store_true", help="install nothing, and use only build/, as it is")
     add("--bookworm", action="store_true", help="with the versions and images of Debian 12")
-    add("--slice", type=int, metavar="N", help="with the tier slice: instead of the commit's")
     add("--compose", action="store_true", help="with swarm: the suite images instead")
     add("-k", metavar="EXPRESSION", help="pytest's choice of tests")
     args, args_of_pytest = parser.parse_known_intermixed_args()
     args.pytest = args_of_pytest + (["-k", args.k] if args.k else [])
     if args.resume and not args.full:
         parser.error("--resume needs --full")
+    if args.minutes is not None and not (args.resume and args.minutes > 0):
+        parser.error("--minutes needs --full --resume, and a number above 0")
     if args.repeat < 1 or (args.jobs is not None and args.jobs < 1):
         parser.error("--repeat and --jobs need a number from 1 on")
     words = ["images" if args.compose and word == "swarm" else word for word in args.words]
@@ -70,20 +73,25 @@ def parse() -> argparse.Namespace:
     for word in words:
         if word not in TIERS and word not in SUITES and "_" not in word:
             nearest = difflib.get_close_matches(word, [*TIERS, *SUITES], 1, 0)[0]
-            refuse(f"unknown suite or tier {word!r}; the nearest is {nearest!r}, and "
-                   "`./test --list` names all", EXIT_USAGE)
+            refuse(f"unknown suite or tier {word!r}; the nearest is {nearest!r}\n"
+                   f"tiers: {' '.join(TIERS)}\nsuites: {' '.join(sorted(SUITES))}", EXIT_USAGE)
     args.tiers = [word for word in TIERS if word in words]
     args.suites = [word for word in SUITES if word in words]
     args.names = [word for word in words if "_" in word]
-    if "slice" in args.tiers and args.slice is None:
-        args.slice = number_of_commit()
     return args
 
 
-def number_of_commit() -> int:
-    """0 in a tree that is no checkout."""
-    status, commit = subprocess.getstatusoutput("git rev-parse HEAD 2>/dev/null")
-    return int(commit[:4], 16) if status == 0 else 0
+def options_of_history() -> list[str]:
+    """The Debian 13 sees neither the file's folder nor git, but it sees this process."""
+    path = Path(os.environ.get("HAWSER_RESULTS") or Path.home() / ".cache/hawser/results.jsonl")
+    try:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        fd = os.open(path, os.O_RDWR | os.O_CREAT, 0o644)
+    except OSError as error:
+        refuse(f"the results cannot be kept (HAWSER_RESULTS): {error}")
+    commit = subprocess.getoutput("git describe --always --dirty --abbrev=12 2>/dev/null")
+    return [f"--history=/proc/{os.getpid()}/fd/{fd}", f"--commit={commit or 'no commit'}",
+            f"--began={time.time()}"]
 
 
 def chosen_suites(args: argparse.Namespace) -> list[str]:
@@ -91,10 +99,10 @@ def chosen_suites(args: argparse.Namespace) -> list[str]:
 
 
 def group_of_packages(args: argparse.Namespace) -> str:
-    if args.full or "slice" in args.tiers:
+    if args.full:
         return "full"
     if args.tiers:
-        return max(args.tiers, key=GROUPS.index)
+        return max(("wide" if tier == "ci" else tier for tier in args.tiers), key=GROUPS.index)
     if args.suites:
         return max((SUITES[name].packages for name in args.suites), key=GROUPS.index)
     return "wide" if args.names else "default"
@@ -108,11 +116,11 @@ def files_of(suite: str) -> list[str]:
 def pytest_command(args: argparse.Namespace, suites: Sequence[str], *more: str) -> list[str]:
     # Clusters mostly wait, so more tests run at a time than there are processors.
     jobs = args.jobs or (1 if args.names or args.only else len(os.sched_getaffinity(0)) + 2)
-    tiers = args.tiers or (["default", "wide"] if args.suites else ["default"])
+    tiers = args.tiers or (["default", "ci", "wide"] if args.suites else ["default"])
     words = [f"--tier={tier}" for tier in tiers] + [f"--name={name}" for name in args.names]
     words += [f"--only={args.only}"] * bool(args.only) + [f"--repeat={args.repeat}"]
     words += [f"--{flag}" for flag in ("full", "resume", "keep", "bookworm") if vars(args)[flag]]
-    words += [f"--slice={args.slice or 0}", *more]
+    words += [f"--minutes={args.minutes or 0}", *more]
     words += ["--named"] * bool(args.suites and not args.tiers)
     if args.list:
         words += ["--collect-only", "-qqq"]
@@ -134,7 +142,8 @@ def run_on_debian_13(args: argparse.Namespace, tests: Sequence[str], env: dict[s
     suites = [name for name in SUITES if name in map(suite_of, tests)]
     print(f"{len(tests)} more in a Debian 13, with the versions of the default image", flush=True)
     try:
-        debian13.prepare(group_of_packages(args))
+        is_ci = args.tiers == ["ci"] and not args.full
+        debian13.prepare("default" if is_ci else group_of_packages(args))
         if any("cases_unnoticed" in test for test in tests):
             applications.fetch(debian13.SYSTEM)
     except subprocess.CalledProcessError:
@@ -148,11 +157,8 @@ def run_on_debian_13(args: argparse.Namespace, tests: Sequence[str], env: dict[s
 def run_pytest(args: argparse.Namespace, room: Path, env: dict[str, str]) -> int:
     """On this machine, and then what that run has left to the Debian 13."""
     suites = chosen_suites(args)
-    if "slice" in args.tiers and not args.list:
-        print(f"the slice, which `./test slice --slice {args.slice}` repeats:", flush=True)
-        listing = argparse.Namespace(**{**vars(args), "list": True, "tiers": ["slice"]})
-        enclosure.run(pytest_command(listing, suites), env)
-    if args.list or args.no_build or args.bookworm or debian13.is_this_machine():
+    is_default = not (args.full or args.names) and (args.tiers == ["default"] or not args.words)
+    if is_default or args.list or args.no_build or args.bookworm or debian13.is_this_machine():
         return enclosure.run(pytest_command(args, suites), env)
     first = enclosure.run(pytest_command(args, suites, "--part=first"), env)
     left = sequel.take(room, "tests")
@@ -171,6 +177,8 @@ def run(args: argparse.Namespace) -> int:
         enclosure.enter_namespace()
     if not args.no_build:
         prepare(args)
+    if args.full:
+        args.pytest += options_of_history()
     with enclosure.room(needs_root) as room:
         env = {name: value for name, value in os.environ.items()
                if not name.startswith(("PG", "PYTEST_XDIST"))}
@@ -183,7 +191,7 @@ def run(args: argparse.Namespace) -> int:
                 subprocess.call([sys.executable, "-B", "-c", "import engines; engines.sweep()"],
                                 cwd="tools/lab", start_new_session=True)
         room.keeps = status != 0 or args.keep
-    if args.list and status == PYTEST_NO_TESTS:
+    if (args.list or args.resume) and status == PYTEST_NO_TESTS:
         return 0
     return EXIT_USAGE if status in (PYTEST_USAGE, PYTEST_NO_TESTS) else int(status != 0)
 

@@ -7,8 +7,8 @@ import os
 from pathlib import Path
 from typing import Any, Literal
 
-# The ids of the tests that are left, and the results so far.
-Thing = Literal["tests", "results"]
+# The ids of the tests that are left, the results so far, and how many tests --resume has found due.
+Thing = Literal["tests", "results", "n_due"]
 
 
 def leave(room: str | Path, thing: Thing, value: Any) -> None:

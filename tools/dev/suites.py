@@ -3,10 +3,12 @@ from typing import Literal, NamedTuple
 
 TIERS = {
     "quick": "unit tests, a few simulated histories, format and lint of changed files; no root",
-    "default": "every feature at least once on real servers; this runs when no tier is named",
-    "wide": "the other ordinary tests: three engines, sanitizers, analyzers, chaos, mutants",
-    "slice": "a few of the wide tests and a few of the long ones, chosen by the commit",
+    "default": "also a scenario for each row of the mission and each guarantee; a plain ./test",
+    "ci": "what .ci/run adds: more features, the image's versions, a Swarm, chaos",
+    "wide": "the other ordinary tests: more faults, sanitizers, analyzers, mutants",
 }
+# A processor carries this weight of tests. A plain cluster of three weighs 2.
+WEIGHT_PER_PROCESSOR = 4
 
 
 class Suite(NamedTuple):
@@ -14,26 +16,27 @@ class Suite(NamedTuple):
     what: str
     # The group of packages.txt that has its programs.
     packages: str = "wide"
-    # Which of its tests follow each other in one process, because they share a cluster.
-    together: Literal["none", "file", "all"] = "none"
+    # Which of its tests follow each other in one process, because they share a cluster. The suites
+    # with "engines" also follow each other, because they share the builder of images.
+    together: Literal["none", "file", "all", "engines"] = "none"
     needs_root: bool = True
     # Its long tests run whenever the suite is named.
     is_whole_when_named: bool = False
     # Its tests run with the versions of the default image; tests/lib/features.py has exceptions.
     is_on_debian_13: bool = False
-    tests_in_slice: int = 8
+    weight: int = 2
 
 
 # In the order of the queue. What cannot be divided comes first, so that no run ends on it.
 SUITES = {
-    "swarm": Suite("platform/swarm", "the stack on three real Docker engines", together="all",
-                   tests_in_slice=2),
+    "swarm": Suite("platform/swarm", "the stack on three real Docker engines", together="engines",
+                   weight=4),
     "images": Suite("platform/images",
                     "the images, other bases and extensions; deploy/compose.yml", "default",
-                    together="all", is_whole_when_named=True, tests_in_slice=1),
+                    together="engines", is_whole_when_named=True, weight=4),
     "packages": Suite("platform/packages",
                       "Debian packages: built, linted, and run by systemd on three machines",
-                      "full", together="all", is_whole_when_named=True, tests_in_slice=2),
+                      "full", together="engines", is_whole_when_named=True, weight=4),
     "trixie": Suite("platform/debian-13",
                     "check_patroni and vip-manager, which only Debian 13 has", "default",
                     together="all"),
@@ -48,27 +51,26 @@ SUITES = {
                   "no bytes of a disk or a peer end an agent: corpora, and a search for more",
                   needs_root=False),
     "chaos": Suite("cluster/chaos", "seeded faults on real nodes; every attempt accounted for",
-                   "default", tests_in_slice=1),
+                   "default"),
     "gateway": Suite("cluster/gateway", "PgBouncer, Pgpool-II and HAProxy follow the primary",
-                     together="file", is_on_debian_13=True, tests_in_slice=4),
+                     together="file", is_on_debian_13=True, weight=3),
     "api": Suite("cluster/api", "Patroni's pages, metrics and requests, and who may send them",
                  together="all"),
     "events": Suite("cluster/events", "events, hooks, the webhook and the log", "default",
                     together="all"),
     "ui": Suite("cluster/ui", "the status page in a real Chromium", "default", together="all"),
     "releases": Suite("cluster/old-releases", "what a release offered and stored still works",
-                      "default", tests_in_slice=4),
+                      "default"),
     "versions": Suite("cluster/mixed-versions",
-                      "two versions next to each other: updates, and the way back", "default",
-                      tests_in_slice=4),
+                      "two versions next to each other: updates, and the way back", "default"),
     "upgrade": Suite("cluster/major-upgrade",
                      "major upgrades of PostgreSQL, the way back, and a failure at each step",
-                     is_whole_when_named=True, tests_in_slice=4),
+                     is_whole_when_named=True),
     "majors": Suite("platform/postgres-majors",
                     "the fence and ordinary events with other major versions of PostgreSQL",
-                    "default", together="all", is_whole_when_named=True, tests_in_slice=1),
+                    "default", together="all", is_whole_when_named=True),
     "site": Suite("cluster/site", "a second site behind a long, lossy line", "default",
-                  is_whole_when_named=True, tests_in_slice=4),
+                  is_whole_when_named=True, weight=3),
     "backup": Suite("cluster/backup", "backups, the WAL archive and restores, with pgBackRest",
                     "default", is_whole_when_named=True, is_on_debian_13=True),
     "demo": Suite("platform/demo", "./demo, and the installation of packages", "default",
@@ -76,7 +78,7 @@ SUITES = {
     "fence": Suite("cluster/fence", "the PostgreSQL module against a real server", "default",
                    is_on_debian_13=True),
     "findings": Suite("cluster/findings", "the status is green only while writes work; "
-                      "notifications", "default", is_on_debian_13=True, tests_in_slice=2),
+                      "notifications", "default", is_on_debian_13=True),
     "rejoin": Suite("cluster/rejoin",
                     "every member comes back by itself: rewind, copy, tablespaces", "default"),
     "integration": Suite("cluster/integration", "real agents with real PostgreSQL", "default",
@@ -84,8 +86,7 @@ SUITES = {
     "security": Suite("cluster/security",
                       "attacks on real agents, servers and gateways: each fails"),
     "field": Suite("cluster/everyday",
-                   "ordinary events: each ends writable, and the next failover works", "default",
-                   tests_in_slice=16),
+                   "ordinary events: each ends writable, and the next failover works", "default"),
     "settings": Suite("cluster/settings",
                       "settings, access, roles and tags change while the cluster runs"),
     "starve": Suite("cluster/overload",
@@ -99,8 +100,7 @@ SUITES = {
                   needs_root=False),
     "raft": Suite("sim/raft", "groups of Raft nodes on virtual time", "quick", needs_root=False),
     "unit": Suite("unit", "each part alone", "quick", needs_root=False),
-    "sanitizers": Suite("unit/sanitizers", "the unit tests under ASan and UBSan", needs_root=False,
-                        tests_in_slice=1000),
+    "sanitizers": Suite("unit/sanitizers", "the unit tests under ASan and UBSan", needs_root=False),
 }
 BY_FOLDER = {f"tests/{suite.folder}": name for name, suite in SUITES.items()}
 

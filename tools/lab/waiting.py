@@ -17,6 +17,8 @@ QUIET_S = 0.6     # what they take on two quiet cores, for which the deadlines w
 STRETCH_MAX = 8   # what never ends must be found on the same day
 LOAD_CHANGE = 1.5  # the load average moved by this factor: measure again
 AGAIN_S = 10      # but not more often than this
+OVERLOAD_SLOWNESS = 4
+OVERLOAD_LOAD = 10  # for each processor
 
 
 class LabError(Exception):
@@ -35,13 +37,24 @@ class Machine:
         self.load = None  # at the last measurement
         self.at = 0.0
         self.thread = None
+        self.seen = []  # (time of day, slowness, load) of each measurement
 
     def measure(self):
         self.load, self.at = os.getloadavg()[0], time.monotonic()
         for _ in range(STARTS):
             subprocess.run([POSTGRES, "--version"], stdout=subprocess.DEVNULL, check=False)
         self.slowness = min(STRETCH_MAX, max(1.0, (time.monotonic() - self.at) / QUIET_S))
+        self.seen.append((time.time(), self.slowness, self.load))
         return self.slowness
+
+    def verdict(self, since):
+        """Whether the machine was overloaded between that time of day and now."""
+        self.measure()
+        _, slowness, load = map(max, zip(self.seen[-1], *(s for s in self.seen if s[0] >= since)))
+        n = len(os.sched_getaffinity(0))
+        is_overloaded = slowness >= OVERLOAD_SLOWNESS or load >= OVERLOAD_LOAD * n
+        return (f"{'OVERLOAD' if is_overloaded else 'no overload'}: load {load:.0f} on {n} "
+                f"processors, deadlines stretched {slowness:.1f} times")
 
     def has_changed(self):
         if self.load is None:

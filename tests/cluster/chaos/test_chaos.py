@@ -21,7 +21,7 @@ def test(scenario):
 @needs_disks
 @loads_the_machine
 @pytest.mark.parametrize("seed, nodes, commits", [
-    (11, 3, "sync"), (12, 5, "async"),
+    (11, 3, "sync"), pytest.param(12, 5, "async", marks=pytest.mark.ci),
     pytest.param(13, 3, "async", marks=pytest.mark.full),
     pytest.param(14, 5, "sync", marks=pytest.mark.full)])
 def test_faults(seed, nodes, commits, pytestconfig, record_property):
@@ -41,7 +41,8 @@ def test_power_cuts(pytestconfig, record_property):
 
 @needs_disks
 @loads_the_machine
-@pytest.mark.parametrize("seed, n", [(0, 1), pytest.param(1, 20, marks=pytest.mark.full),
+@pytest.mark.parametrize("seed, n", [pytest.param(0, 1, marks=pytest.mark.ci),
+                                     pytest.param(1, 20, marks=pytest.mark.full),
                                      pytest.param(20, 20, marks=pytest.mark.full)])
 def test_drills(seed, n, pytestconfig, record_property):
     n = n if pytestconfig.option.full else min(n, 3)

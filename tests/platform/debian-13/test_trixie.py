@@ -11,7 +11,15 @@ from harness import Skip
 test = collect.test_of(collect.scenarios(__file__, "cases_*.py"))
 
 
-@pytest.mark.default
+@pytest.mark.ci
+def test_the_tree_compiles_there(pytestconfig):
+    """Beside the other tests, so that the second part of the run finds its system ready."""
+    if pytestconfig.option.part is None:
+        raise Skip("this run uses only the versions of this machine")
+    debian13.prepare("default")
+
+
+@pytest.mark.ci
 def test_it_has_the_versions_of_the_default_image(pytestconfig):
     if pytestconfig.option.part is None and not debian13.is_this_machine():
         raise Skip("this run uses only the versions of this machine")

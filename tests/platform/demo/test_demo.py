@@ -43,7 +43,6 @@ def namespaces():
     return [name for name in os.listdir("/run/netns") if name.startswith("hwd-")]
 
 
-@pytest.mark.default
 def test_the_last_line_of_the_demo_writes_a_row(demo):
     """For another user than root, although the gateway's usual port is taken."""
     with socket.socket() as taken:

@@ -26,7 +26,7 @@ def without(missing, place, lab):
     return env
 
 
-@pytest.mark.default
+@pytest.mark.ci
 def test_an_agent_names_the_programs_that_it_lacks_and_starts(place):
     lab = place.cluster(nodes=1, start=False)
     node = lab.nodes[0]

@@ -1,20 +1,23 @@
 """./test itself, on a copy of the runner with a suite that is made up: red is red."""
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
 import sys
+import threading
+from contextlib import ExitStack
 
 import pytest
 
 import features
 import lab as labs
-import slices
+import queueing
 from harness import ROOT, wait_for
 from suites import BY_FOLDER
 
-pytestmark = pytest.mark.default
+pytestmark = pytest.mark.ci
 
 SUITE = """
 import os, subprocess
@@ -44,6 +47,11 @@ LACKING = "@scenario\ndef needs_a_tool(run): raise Missing('no such tool')\n"
 LONG = "@only_full\ndef takes_long(run): pass\n"
 STUCK = "@scenario\ndef cannot_be_taken_down(run): pass\n"
 DEAD = "@scenario\ndef is_killed(run): os.kill(os.getpid(), 9)\n"
+A_DAY = """@scenario
+def {}(run):
+    import time
+    time.time = lambda now=time.time: now() + 86400
+"""
 ENDLESS = """@scenario
 def never_ends(run):
     subprocess.run("ip netns add left-behind; mkdir spot; mount -t tmpfs left-behind spot; "
@@ -66,8 +74,8 @@ def copy(tmp_path):
 def begin(copy, scenarios, *words, **env):
     (copy / "tests/cluster/rejoin/test_rejoin.py").write_text(SUITE.format("".join(scenarios)))
     return subprocess.Popen(["./test", "--no-build", "--jobs=1", "rejoin", *words], cwd=copy,
-                            env={"PATH": os.environ["PATH"], **env}, stdout=subprocess.PIPE,
-                            stderr=subprocess.STDOUT, text=True)
+                            env={"PATH": os.environ["PATH"], "HOME": copy, **env},
+                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
 
 def run(*args, **env):
@@ -81,7 +89,8 @@ def run(*args, **env):
 def test_a_check_that_fails_makes_the_run_fail(copy, jobs):
     status, lines = run(copy, [GOOD, BAD], jobs)
     assert (status, lines[-1]) == (1, "1 passed, 1 failed, 0 skipped")
-    assert "FAILED   is_bad: waiting.LabError: one is not above two" in lines[-4:]
+    assert re.search(r"FAILED   is_bad: waiting.LabError: one is not above two "
+                     r"\[(OVERLOAD|no overload): load", "".join(lines[-4:]))
     assert "is_bad True" in (copy / "closed").read_text()
 
 
@@ -121,6 +130,7 @@ def test_a_file_that_cannot_be_imported_is_a_failure(copy):
 def test_an_unknown_word_gets_the_nearest_name(copy, word, nearest):
     status, lines = run(copy, [GOOD, BAD], word)
     assert status == 2 and f"the nearest is {nearest!r}" in "".join(lines)
+    assert "_" in word or "tiers: quick default ci wide" in lines and " rejoin " in lines[-1]
 
 
 @pytest.mark.parametrize("jobs, end", [("--jobs=1", signal.SIGTERM), ("--jobs=2", signal.SIGINT)])
@@ -152,23 +162,45 @@ def test_every_folder_with_tests_is_a_suite():
     assert {os.path.relpath(path.parent, ROOT) for path in files} == {*BY_FOLDER}
 
 
-def test_every_feature_has_a_test_in_the_default_tier():
-    listed = labs.run("./test", "--no-build", "default", "--list", cwd=ROOT).stdout
+def test_every_feature_has_a_test_in_ci():
+    listed = labs.run("./test", "--no-build", "default", "ci", "--list", cwd=ROOT).stdout
     found = {" ".join(line.split()[:2]) for line in listed.splitlines()}
-    for feature, tests in features.TESTS.items():
+    for feature, tests in (features.TESTS | features.IN_CI).items():
         assert tests and not set(tests) - found, feature
-    assert not features.ON_BOTH_SYSTEMS - found
 
 
-def test_the_slices_have_each_test_once():
-    tests = [f"{folder}/test_it.py::test[{n}]" for folder in BY_FOLDER for n in range(21)]
-    n_slices = len(list(slices.divide(tests)))
-    chosen = [test for number in range(n_slices) for test in slices.choose(tests, 1000 + number)]
-    assert sorted(chosen) == sorted(tests)
+def commit(copy):
+    labs.run("git", "init", cwd=copy)
+    labs.run("git", "-c", "user.name=test", "-c", "user.email=test@example.org", "-c",
+             "commit.gpgsign=false", "commit", "--allow-empty", "-m", "next", cwd=copy)
 
 
-def test_a_slice_is_named_and_has_wide_and_long_tests(copy):
-    many = [LONG.replace("takes_long", f"takes_long_{n}") for n in range(10)]
-    status, lines = run(copy, [GOOD, *many], "slice", "--slice=1")
-    assert (status, lines[-1]) == (0, "3 passed, 0 failed, 0 skipped")
-    assert "--slice 1" in lines[0] and "rejoin       takes_long_9 (full)" in lines
+def test_pieces_take_the_stalest_test_and_end_with_a_whole_pass(copy):
+    both = [A_DAY.format(name) for name in ("is_first", "is_second")]
+    for is_new_commit, n_left in (True, 1), (True, 1), (False, 0), (False, 0):
+        if is_new_commit:
+            commit(copy)
+        status, lines = run(copy, both, "--full", "--resume", "--minutes=60")
+        assert status == 0 and re.search(rf"still to pass on \w+: {n_left}", "".join(lines))
+    assert (copy / "closed").read_text().split()[::2] == ["is_first", "is_second", "is_first"]
+
+
+def test_an_interrupted_run_keeps_its_results_and_a_second_try_is_named(copy):
+    with begin(copy, [GOOD, BAD, ENDLESS], "--full", "--resume") as process:
+        wait_for("it to begin", (copy / "began").exists)
+        process.terminate()
+        process.communicate()
+    lines = run(copy, [GOOD, BAD.replace("1 > 2", "2 > 1")], "--full", "--resume")[1]
+    assert lines[-1] == "1 passed, 0 failed, 0 skipped" and "UNSTEADY is_bad" in "".join(lines)
+
+
+def test_a_test_waits_until_the_machine_can_carry_its_weight(tmp_path, monkeypatch):
+    monkeypatch.setattr("harness.ROOM", tmp_path)
+    with ExitStack() as heavy, ExitStack() as light:
+        queueing.take_shares(heavy, queueing.CAPACITY - 3)
+        queueing.take_shares(light, 2)
+        third = threading.Thread(target=queueing.take_shares, args=(light, 2), daemon=True)
+        third.start()
+        labs.holds_for("the third test waits", third.is_alive, 0.5)
+        heavy.close()
+        wait_for("the third test to begin", lambda: not third.is_alive())

@@ -32,6 +32,13 @@ class AWait(unittest.TestCase):
         with self.assertRaisesRegex(harness.LabError, "last: n1 is silent$"):
             waiting.wait_for("n1", mock.Mock(side_effect=waiting.NoAnswer("n1 is silent")), 0)
 
+    def test_overload_counts_only_since_the_test_began(self):
+        self.machine.measure = lambda: self.machine.seen.append((30, 1.0, 0.5))
+        for slowness, load in (6.0, 1.0), (1.0, 10_000.0):
+            self.machine.seen = [(10, slowness, load)]
+            self.assertRegex(self.machine.verdict(since=5), "^OVERLOAD")
+            self.assertRegex(self.machine.verdict(since=20), "^no overload")
+
     def test_any_other_failure_ends_it_at_once(self):
         with self.assertRaisesRegex(harness.LabError, "^two primaries$"):
             waiting.wait_for("n1", mock.Mock(side_effect=waiting.LabError("two primaries")), 60)
