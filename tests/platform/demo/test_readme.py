@@ -25,7 +25,7 @@ def configure_like_this_tree(tree):
                                          if option["name"] in ("werror", "debug")})
 
 
-@pytest.mark.default
+@pytest.mark.ci
 def test_the_commands_to_try_work_in_a_fresh_clone(place):
     tree = pathlib.Path(clones.clone(place.dir))
     configure_like_this_tree(tree)
@@ -42,4 +42,5 @@ def test_the_commands_to_try_work_in_a_fresh_clone(place):
     finally:
         labs.run("./demo", "down", cwd=tree, env=env, check=False)
     place.note(said["./demo tour"])
+    assert re.search("takes over by itself.*is declared", said["./demo tour"], re.S)
     assert said["./demo tour"].splitlines()[-1] == "all held"
