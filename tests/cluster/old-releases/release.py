@@ -8,7 +8,8 @@ import engines
 import lab as labs
 from harness import ROOT, Missing
 
-COMMIT = "d04ca5df"
+COMMIT = "5979ed81"
+LEVEL_7 = "d04ca5df"
 LEVEL_6 = "c2818c85"
 LEVEL_5 = "12ec0e0c"
 FIRST = "a9e51624"

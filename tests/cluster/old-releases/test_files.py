@@ -94,7 +94,7 @@ def resolved(stack):
     return stack
 
 
-def compare(commit, tree, lines, env_py=""):
+def compare(commit, tree, lines, env_py="", base="deploy/hawser.env"):
     if not shutil.which("docker"):
         raise Missing("it needs Docker's client")
     with tempfile.TemporaryDirectory() as name:
@@ -103,7 +103,7 @@ def compare(commit, tree, lines, env_py=""):
         (place / "services").mkdir()
         (place / "docker").symlink_to(f"{ROOT}/tests/cluster/old-releases/either-engine")
         (place / "ssh").symlink_to(shutil.which("false"))
-        lines = assignments((tree / "deploy/hawser.env").read_text()) | lines
+        lines = assignments((tree / base).read_text()) | lines
         (place / "hawser.env").write_text("".join(f"{n}={v}\n" for n, v in lines.items()))
         (place / "env.py").write_text(env_py)
         words = ["--env-py", place / "env.py"] if env_py else []
@@ -111,7 +111,7 @@ def compare(commit, tree, lines, env_py=""):
                               RELEASE=tree))
         for is_running in False, True:
             if is_running:
-                let_run(old, "inv" if env_py else lines["STACK"], place)
+                let_run(old, "inv" if env_py else lines.get("STACK", "hawser"), place)
             new = resolved(render(ROOT, place, [*words, "--print"]))
             lost = set(facts(old)) - set(facts(new)) - UNUSED
             if lines.get("PGPOOL_DEPLOY_MODE") != "global":
@@ -124,16 +124,22 @@ def compare(commit, tree, lines, env_py=""):
 @pytest.fixture
 def tree(commit, tmp_path):
     """From 0.2.0 on, the script needs a program of its release."""
-    if commit in (release.LEVEL_6, release.COMMIT):
+    if commit in (release.LEVEL_6, release.LEVEL_7, release.COMMIT):
         return pathlib.Path(release.tree(commit))
     release.export(commit, tmp_path, "deploy", "docs")
     return tmp_path
 
 
-@pytest.mark.parametrize("commit", [release.COMMIT, release.LEVEL_6, *(
+@pytest.mark.parametrize("commit", [release.COMMIT, release.LEVEL_7, release.LEVEL_6, *(
     pytest.param(commit, marks=pytest.mark.full) for commit in RELEASES[:2])])
 def test_the_shipped_file_gives_the_stack_of_its_release(commit, tree):
     compare(commit, tree, {})
+
+
+@pytest.mark.parametrize("commit", [release.COMMIT])
+def test_the_file_that_init_wrote_gives_the_stack_of_its_release(commit, tree):
+    """It is from three real engines; only the addresses are changed."""
+    compare(commit, tree, {}, base=pathlib.Path(__file__).with_name(f"init-{commit}.env"))
 
 
 @pytest.mark.parametrize("commit", [release.LEVEL_5, pytest.param(release.FIRST,

@@ -50,7 +50,7 @@ def test_gateways_of_either_release_follow_agents_of_either(place):
 
 def test_a_gateway_that_knows_no_hold_neither_blocks_nor_breaks_a_switchover(place):
     """If the agents waited for its open transaction, they would call the switchover off."""
-    checkout = release.tree()
+    checkout = release.tree(release.LEVEL_7)
     lab = gateways.GatewayLab(f"{place.dir}/c", gateways=2, lease_ms=6000, failover="auto",
                               env={"HA_PAUSE": "call-off"})
     place.labs.append(lab)

@@ -44,7 +44,7 @@ def fill_to_the_last_block(disk):
 @pytest.mark.parametrize("is_restarted", [False, True], ids=["running", "restarted"])
 def test_a_cluster_of_0_3_0_keeps_the_slot_until_the_offered_command(place, is_restarted):
     """Also when the agent finds no free block on the disk of its state directory."""
-    lab, disk = update_with_a_slot(place, release.COMMIT)
+    lab, disk = update_with_a_slot(place, release.LEVEL_7)
     node = lab.nodes[0]
     write_wal(node, 18)
     if is_restarted:

@@ -2,7 +2,8 @@
 opens in every later version.
 
 interface.txt lists what the release offers. After a new release, set its commit in release.py and
-run `./test releases test_the_list_is_that_of_the_release --record`.
+run `./test releases test_the_list_is_that_of_the_release --record`. Keep a file that its `init`
+has written, as test_files.py does.
 """
 import pytest
 
@@ -14,6 +15,8 @@ import release
 from harness import ROOT, wait_for
 
 OF_PROGRAMS = ("variable", "hactl", "hawser", "usage")
+# Only a run that is slow enough has a finding that lasts until it becomes an event.
+BY_CHANCE = {"json /hawser/events .records[].code", "json hactl events [].code"}
 
 
 def at_rest(run, checkout):
@@ -56,7 +59,7 @@ def test_no_variable_verb_or_option_is_gone():
     assert not interface.recorded(*OF_PROGRAMS) - interface.of_programs(ROOT)
 
 
-@pytest.mark.default
+@pytest.mark.ci
 def test_no_route_key_metric_or_exit_code_is_gone(place):
     check_cluster(place, ROOT)
 
@@ -69,7 +72,7 @@ def record(run, checkout):
     for count in failures(lab):
         wait_for("the status to tell", lambda: lab.hactl("status").returncode == (5, 1)[count - 1])
         found |= interface.of_cluster_without(lab, count)
-    interface.RECORDED.write_text("".join(f"{line}\n" for line in sorted(found)))
+    interface.RECORDED.write_text("".join(f"{line}\n" for line in sorted(found - BY_CHANCE)))
 
 
 def test_the_list_is_that_of_the_release(place, pytestconfig):
@@ -81,7 +84,8 @@ def test_the_list_is_that_of_the_release(place, pytestconfig):
         check_cluster(place, checkout)
 
 
-@pytest.mark.parametrize("commit", [release.COMMIT, release.LEVEL_6, release.LEVEL_5])
+@pytest.mark.parametrize("commit", [release.COMMIT, release.LEVEL_7, release.LEVEL_6,
+                                    release.LEVEL_5])
 def test_a_cluster_of_the_release_is_updated_and_rolled_back(place, commit):
     """Node by node under a writer, with a failover between the two versions. Then for good, up to
     this level, where the release's backup must restore."""

@@ -13,7 +13,7 @@ def test_a_release_has_on_its_own_page_the_warning_that_it_does_not_share(place)
         "POSTGRESQL_CONF": "autovacuum_freeze_max_age=100000|max_prepared_transactions=5"})
     old, new = lab.nodes
     program = new.haagent
-    release.use(lab, release.tree())
+    release.use(lab, release.tree(release.LEVEL_7))
     lab.start()
     clusters.wait_settled(lab)
     lab.hactl_path = f"{ROOT}/build/tools/hactl/hactl"
