@@ -440,8 +440,6 @@ class Lab:
         starting = shipped.starting(nodes, witnesses) if is_new else {}
         usual_failover = starting.pop("HA_FAILOVER", FAILOVER)
         starting.pop("HA_GATEWAY_LOGINS", None)  # the lab's gateways have it already
-        if lease_ms != LEASE_MS:  # a short lease would take the place of the one that is asked for
-            starting.pop("HA_SHORT_LEASE_MS", None)
         self.dir = os.path.abspath(directory)
         self.prefix = prefix or own_prefix()
         self.failover = failover or usual_failover
