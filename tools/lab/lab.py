@@ -680,6 +680,7 @@ class Writers:
 
     at = 0     # so many bytes of the file are read
     seen = ()  # what stands in them
+    at_gateway = None  # more clients, which know only a gateway
 
     def __init__(self, lab, seconds, threads, path, pause_us):
         self.lab = lab

@@ -3,6 +3,7 @@ import os
 import signal
 import tempfile
 
+from clusters import with_own_lease
 from harness import ROOM, check, scenario
 from gateways import GatewayLab, labs
 
@@ -16,7 +17,9 @@ def new_lab(run, **more):
         os.rmdir(run.dir)
     run.dir = tempfile.mkdtemp(prefix="hwg-", dir=ROOM)
     os.chmod(run.dir, 0o755)
-    return GatewayLab(f"{run.dir}/c", prefix=f"{labs.own_prefix()}{SHARED['n']}", **more)
+    more.setdefault("is_new", run.is_new)
+    lab = GatewayLab(f"{run.dir}/c", prefix=f"{labs.own_prefix()}{SHARED['n']}", **more)
+    return with_own_lease(lab, more.get("env"))
 
 
 def drop_shared():
