@@ -38,6 +38,14 @@ IN_CI = {
     "failover after the agent's death": ["integration agent_killed"],
     "power cuts that lose what was not synced": [
         "integration after_a_real_power_cut_a_lone_member_has_its_commits_and_can_be_forced"],
+    "failover inside a record": ["rejoin a_failover_inside_a_record_loses_no_later_commit",
+                                 "rejoin a_standby_with_a_gap_at_the_fork_confirms_no_commit"],
+    "a standby that has lost WAL": [
+        "rejoin a_standby_that_lost_confirmed_wal_waits_for_the_primary"],
+    "the emergency command": ["integration the_last_standby_takes_writes_until_quorum_returns"],
+    "a repeated declaration": [
+        "integration a_declaration_that_has_taken_effect_is_repeated_in_vain"],
+    "the scrub": ["rejoin a_scrub_reads_the_disk_and_leaves_the_cache_alone"],
     "failover after a freeze": ["integration agent_frozen"],
     "failover from a hung server": ["integration postmaster_stopped"],
     "failover from a full disk": ["integration disk_full"],

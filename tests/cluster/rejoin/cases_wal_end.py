@@ -9,7 +9,6 @@ import time
 
 import clusters
 import lab as labs
-import shipped
 from harness import check, only_full, scenario, wait_for
 from rejoinlab import Since
 from wal_ends import SEGMENT, Cell, arrange, draw, has_commit, position
@@ -20,8 +19,8 @@ SETTINGS = "autovacuum=off|wal_buffers=64kB|wal_writer_delay=10ms|wal_keep_size=
 
 def cluster(run, has_archive=False):
     """The lease is the long one, so that only the test makes failovers."""
-    env = {**shipped.starting(3, 0), "POSTGRES_INITDB_ARGS": "--wal-segsize=1",
-           "POSTGRESQL_CONF": SETTINGS, "HA_SHORT_LEASE_MS": "0", "HA_LOG_LEVEL": "info"}
+    env = {"POSTGRES_INITDB_ARGS": "--wal-segsize=1", "POSTGRESQL_CONF": SETTINGS,
+           "HA_SHORT_LEASE_MS": "0", "HA_LOG_LEVEL": "info"}
     if has_archive:
         archive = f"{run.dir}/archive"
         os.mkdir(archive)
@@ -29,8 +28,9 @@ def cluster(run, has_archive=False):
         env["POSTGRESQL_CONF"] += (
             f"|archive_mode=on|restore_command='cp {archive}/%f %p 2>/dev/null'"
             f"|archive_command='cp %p {archive}/%f.new && mv {archive}/%f.new {archive}/%f'")
-    lab = run.cluster(failover="auto", env=env)
-    lab.primary().sql("CREATE TABLE cells (xid bigint)")
+    lab = run.cluster(env=env, start=False)
+    lab.start()
+    wait_whole(lab).sql("CREATE TABLE cells (xid bigint)")
     return lab
 
 
@@ -81,7 +81,6 @@ def a_standby_with_a_gap_at_the_fork_confirms_no_commit(run):
     """An agent follows no link in pg_wal, and so cannot void the torn record here."""
     lab = cluster(run)
     old, *standbys = lab.nodes
-    wait_whole(lab)
     check(any(arrange(Cell("torn", length=500_000), *lab.nodes) for _ in range(5)), "no torn end")
     for n in standbys:
         name = f"{1:08X}{position(n, 'pg_last_wal_receive_lsn') // SEGMENT:016X}"
