@@ -45,7 +45,7 @@ fence_standbys_find_fork(void)
     __atomic_store_n(&fence_shared->past_fork_lsn, own->begin + 1, __ATOMIC_SEQ_CST);
 }
 
-/* Until the file is read, all senders are from before a promotion, whose replay ends at the fork. */
+/* Until the file is read, all senders predate a promotion, whose replay ends at the fork. */
 bool
 fence_standby_is_past_fork(int slot, uint64_t replayed)
 {

@@ -51,7 +51,8 @@ void ledger_typed(struct ledger *ledger, const char *command, unsigned member, c
 void ledger_stands_in(struct ledger *ledger, unsigned member, unsigned named);
 
 /* A disk has lost the WAL behind `kept_lsn`, up to `had_lsn`. Nobody can miss those of its commits
- * of which the cluster has had no time to learn, or any if `is_alone`: no other member is there to remember. Returns the LSN of the newest other commit. */
+ * of which the cluster has had no time to learn, or any if `is_alone`: no other member is there
+ * to remember. Returns the LSN of the newest other commit. */
 uint64_t
 ledger_disk_lied(struct ledger *ledger, uint64_t kept_lsn, uint64_t had_lsn, bool is_alone);
 

@@ -308,7 +308,8 @@ on_end(struct sim_node *n)
 void
 outsider_on_lie(struct sim *sim, uint64_t kept_lsn, uint64_t had_lsn)
 {
-    /* Of two voters, an asynchronous primary starts alone. storage.c demands that the absent member's commits are kept. */
+    /* Of two voters, an asynchronous primary starts alone. storage.c demands that the absent
+     * member's commits are kept. */
     const bool is_alone = sim->n == 2 && sim->declaration.sync == SYNC_OFF &&
                           (sim->nodes[0].is_gone || sim->nodes[1].is_gone);
     const uint64_t owed_lsn = ledger_disk_lied(seen.ledger, kept_lsn, had_lsn, is_alone);
