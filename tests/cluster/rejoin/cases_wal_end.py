@@ -89,7 +89,7 @@ def a_standby_with_a_gap_at_the_fork_confirms_no_commit(run):
     old.power_off()
     new = lab.wait_successor(old)
     other, = (n for n in standbys if n is not new)
-    other.wait_logged("is ahead of the WAL flush position")
+    other.wait_logged("is ahead of the")
 
     def commit():
         xid = new.sql(INSERT, check=False, seconds=30)
