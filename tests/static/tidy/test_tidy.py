@@ -72,8 +72,10 @@ def test_check(name):
     judge(CHECKS[name])
 
 
-@pytest.mark.parametrize("name", [*analyzers.CHECKS, *(
-    pytest.param(name, marks=pytest.mark.full) for name in analyzers.CHECKS_FULL)])
+@pytest.mark.parametrize("name", [
+    *(pytest.param(name, marks=pytest.mark.ci if name == "clang-tidy" else ())
+      for name in analyzers.CHECKS),
+    *(pytest.param(name, marks=pytest.mark.full) for name in analyzers.CHECKS_FULL)])
 def test_computing_analysis(name):
     judge({**analyzers.CHECKS, **analyzers.CHECKS_FULL}[name])
 
