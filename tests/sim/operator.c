@@ -7,10 +7,13 @@
 #include "agent/core/io/rules.h"
 #include "agent/core/replication/candidate.h"
 #include "agent/core/replication/rejoin.h"
+#include "base/level.h"
 #include "store/state/voters.h"
 #include "tests/sim/faults.h"
 
 #define PATIENCE_US (30000LL * SIM_MS)
+
+static uint8_t level_at_force; /* 0 = there was none. A process runs one history. */
 
 static bool
 awaits_listing(uint16_t rule)
@@ -137,6 +140,7 @@ force(struct sim *sim)
     if (e.request.is_failover) {
         faults_take_forced_voter(sim, at);
     }
+    level_at_force = at->core.state.level;
     type(at, e.request.is_failover ? "failover --force" : "recover", &e, REQUEST_RECOVER);
 }
 
@@ -269,8 +273,11 @@ operator_misses_standby(struct sim *sim)
     }
     picture_of_core(&picture, &governor->core, governor->core.now, governor->core.wall_ms);
     core_advise(&picture, false, &advice);
+    /* Such a log cannot hold a suspension, and the status asks to add a standby. */
+    const bool is_of_older_level = level_at_force != 0 && level_at_force < LEVEL_SUSPENSION;
+
     return picture.leader != NULL && picture.leader->status.sync == SYNC_PHASE_WAITING &&
-           advice.n_steps > 0 && advice.steps[0].action == ACTION_START;
+           advice.n_steps > 0 && (advice.steps[0].action == ACTION_START || is_of_older_level);
 }
 
 /* False for a rule that waits for something else than this member. */
