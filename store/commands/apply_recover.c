@@ -135,17 +135,18 @@ apply_recover(struct state *s, const struct command *c)
     return HA_OK;
 }
 
-/* A cluster that follows another site records no standbys. There a vote shows that a member has
- * caught up. */
+/* A cluster that follows another site records no standbys, nor does an asynchronous one. There a
+ * vote shows that a member has caught up. */
 static bool
 has_standby(const struct state *s)
 {
+    const bool has_no_record = state_is_following(s) || s->declaration.sync == SYNC_OFF;
     unsigned n_databases = 0;
 
     for (const struct member *m = s->members; m < s->members + state_slots(s); m++) {
         n_databases += member_is_current(m) && m->kind == MEMBER_DATABASE;
     }
-    return state_is_following(s) ? n_databases > 1 : s->sync_count != 0;
+    return has_no_record ? n_databases > 1 : s->sync_count != 0;
 }
 
 void
@@ -156,10 +157,8 @@ recover_end_suspension(struct state *s)
     }
     /* A pin may hide the deployment's mode, which must fit the list of members too. */
     const struct declaration deployed = pins_deployed(s);
-    const bool is_demanded = s->declaration.sync >= SYNC_QUORUM || deployed.sync >= SYNC_QUORUM;
 
-    s->is_sync_suspended = (is_demanded && !has_standby(s)) ||
-                           declaration_fault(&s->declaration) != NULL ||
+    s->is_sync_suspended = !has_standby(s) || declaration_fault(&s->declaration) != NULL ||
                            declaration_fault(&deployed) != NULL;
 }
 

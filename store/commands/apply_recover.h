@@ -19,7 +19,8 @@ int apply_recover(struct state *state, const struct command *command);
 int apply_accept(struct state *state, const struct command *command);
 
 /* After every command. HA_SYNC counts again once a standby has caught up and enough members are
- * listed for HA_SYNC_COUNT, and at once where the mode needs no standby. */
+ * listed for HA_SYNC_COUNT. That holds under each mode, because the survivor's environment may
+ * declare a stricter one as soon as the log works again. */
 void recover_end_suspension(struct state *s);
 
 #endif

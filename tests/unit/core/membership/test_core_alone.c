@@ -251,6 +251,18 @@ only_a_survivor_may_be_listed_alone_under_quorum(void **state)
     assert_true(commits(N1));
 }
 
+static void
+a_stricter_mode_in_the_survivors_file_is_suspended_too(void **state)
+{
+    (void)state;
+    assert_true(goes_on(nothing, N3, FAILOVER_AUTO, SYNC_OFF));
+    lab_power_off(&lab, N3);
+    lab.nodes[N3].config.declaration.sync = SYNC_QUORUM;
+    bring_back(N3);
+    assert_int_equal(lab.nodes[N3].core.state.declaration.sync, SYNC_QUORUM);
+    assert_true(commits(N3));
+}
+
 /* The members that return would have to copy from a member that has nothing. */
 static void
 a_member_without_data_is_not_forced(void **state)
@@ -273,6 +285,7 @@ main(void)
         cmocka_unit_test(every_survivor_takes_writes),
         cmocka_unit_test(the_mode_returns_with_the_first_standby),
         cmocka_unit_test(only_a_survivor_may_be_listed_alone_under_quorum),
+        cmocka_unit_test(a_stricter_mode_in_the_survivors_file_is_suspended_too),
         cmocka_unit_test(a_member_without_data_is_not_forced),
     };
 
