@@ -215,13 +215,15 @@ read_into(struct pg_job *job,
     return HA_OK;
 }
 
+/* aligned_alloc() would not use a freed buffer again, and leave several of them in the heap. */
 static int
 read_run(struct pg_job *job, const struct pg_suspect *s, bool is_from_disk, struct pg_reading *r)
 {
-    uint8_t *bytes = MUST(aligned_alloc(PG_PAGE_BYTES, (size_t)PG_RUN_PAGES * PG_PAGE_BYTES));
+    uint8_t *room = MUST(malloc((size_t)(PG_RUN_PAGES + 1) * PG_PAGE_BYTES));
+    uint8_t *bytes = room + PG_PAGE_BYTES - (uintptr_t)room % PG_PAGE_BYTES;
     const int rc = read_into(job, s, is_from_disk, bytes, r);
 
-    free(bytes);
+    free(room);
     return rc;
 }
 
