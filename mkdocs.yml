@@ -79,6 +79,7 @@ nav:
       - hactl: reference/hactl.md
       - Metrics: reference/metrics.md
       - Bounds on vacuum and disks: reference/bounds.md
+      - Findings: reference/findings.md
       - Rules: reference/rules.md
       - HTTP API: reference/http-api.md
       - Refusals: reference/refusals.md

@@ -42,7 +42,7 @@ raft_process_lib = static_library('raft_process',
 raft_process_dep = declare_dependency(link_with: raft_process_lib, dependencies: consensus_dep)
 
 # The whole cluster on virtual time. tests/sim drives it by chance, corelab by hand.
-sim_world_deps = [core_dep, raft_node_dep, fs_mem_dep]
+sim_world_deps = [api_dep, core_dep, raft_node_dep, fs_mem_dep]
 sim_world_lib = static_library('sim_world',
   'sim/agent.c',
   'sim/ailments.c',

@@ -1,7 +1,8 @@
 """The warnings about disks and vacuum, as an operator meets them."""
 import json
+import re
 
-from advice import paste
+from advice import findings, paste
 from clusters import labs
 from harness import check
 
@@ -23,6 +24,8 @@ def wait_warning(lab, node, code, **fields):
     for verb in "status", "doctor":
         said = lab.hactl(verb).stdout
         check(advice in said, f"hactl {verb} lacks {advice}: {said}")
+    topic = findings(node, code)[0]["topic"]
+    check(not re.search(f"(?m)^ok +{topic} ", said), f"doctor calls {topic} ok: {said}")
     check(f'code="{code}"}} 1' in node.http("/metrics", seconds=10)[1], "no alert would fire")
     return found[0]
 

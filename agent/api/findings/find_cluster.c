@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/api/api_json.h"
-#include "agent/api/backup/backup_json.h"
+#include "agent/api/backup/backup_pages.h"
 #include "agent/api/findings/board.h"
 #include "agent/api/findings/finders.h"
 #include "agent/api/findings/receivers.h"
@@ -20,9 +20,6 @@
 #define REBOOT_S 600
 #define LONG_WORK_S 3600 /* an upgrade, or the first data from a restore */
 #define FAILOVER_SHOWN_MS 600000
-
-#define EACH_MEMBER(m, p)                                                                          \
-    for (const struct picture_member *(m) = (p)->members; (m) < (p)->members + (p)->n; (m)++)
 
 static const struct picture_member *
 head_of(const struct picture *p)
@@ -326,6 +323,21 @@ find_no_backups(const struct finder *f)
     }
 }
 
+/* The primary's agent is in charge of the backups. */
+void
+find_backup_problem(const struct finder *f)
+{
+    const struct picture *p = f->picture;
+    struct backup_problem problems[BACKUP_PROBLEMS_MAX];
+    const size_t n = p->leader == NULL ? 0 : backup_problems(p->view, problems);
+
+    for (size_t i = 0; i < n; i++) {
+        if (kinds_names(f->kind, problems[i].rule)) {
+            (void)finding_warn(f, p->leader->address, problems[i].rule, "%s", problems[i].text);
+        }
+    }
+}
+
 void
 find_pending_restarts(const struct finder *f)
 {
@@ -343,28 +355,6 @@ find_pending_restarts(const struct finder *f)
                            "hactl restart --pending");
         }
     }
-}
-
-void
-find_due_switchover(const struct finder *f)
-{
-    const struct picture *p = f->picture;
-    const struct core *core = p->core;
-    const struct state *s = &core->state;
-    const bool is_acted_on =
-        s->declaration.failover == FAILOVER_AUTO && s->generation == s->acted_generation;
-
-    if (p->leader == NULL || s->handover != 0 || is_acted_on ||
-        strcmp(s->declaration.primary, p->leader->address) == 0) {
-        return;
-    }
-    json_t *finding = finding_add(f,
-                                  NULL,
-                                  "The declared primary is %s, and %s serves",
-                                  s->declaration.primary,
-                                  p->leader->address);
-
-    finding_advise(finding, "If this lasts, see what the switchover waits for:", "hactl explain");
 }
 
 void

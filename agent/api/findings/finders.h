@@ -1,8 +1,5 @@
 /*
  * finders.h - the functions of kinds.def. Each adds the findings of its kind that hold now.
- *
- * find_cluster.c has what every agent can see, find_own.c what an agent knows only of itself,
- * find_gateways.c the applications' way, and find_measured.c what needs a measurement of its own.
  */
 #ifndef HA_API_FINDERS_H
 #define HA_API_FINDERS_H
@@ -13,8 +10,11 @@
     void function(const struct finder *f);
 #include "agent/api/findings/kinds.def"
 
-/* Runs before all rows: each warning becomes a finding of its own kind. */
-void find_warnings(const struct finder *f);
+#define EACH_MEMBER(m, p)                                                                          \
+    for (const struct picture_member *(m) = (p)->members; (m) < (p)->members + (p)->n; (m)++)
+
+/* The member answers as part of a founded cluster, so its status can be held against the state. */
+bool find_is_comparable(const struct picture *p, const struct picture_member *m);
 
 /* True if a finding has the rule that this member acts by. */
 bool find_has_rule_of(const struct finder *f, const struct picture_member *m);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/api/api_json.h"
+#include "agent/api/status/api_advice.h"
 #include "base/text.h"
 
 #define TEXT_MAX 1600
@@ -15,19 +16,6 @@ severity_name(enum finding_severity severity)
     static const char *const NAMES[] = {"note", "warning", "problem", "critical"};
 
     return NAMES[severity];
-}
-
-const struct finding_kind *
-finding_kind_of_rule(const struct finder *f, uint16_t rule)
-{
-    for (size_t i = 0; i < f->n_kinds && rule != RULE_NONE; i++) {
-        for (size_t k = 0; k < FINDING_RULES_MAX; k++) {
-            if (f->kinds[i].rules[k] == rule) {
-                return &f->kinds[i];
-            }
-        }
-    }
-    return &f->kinds[f->n_kinds - 1];
 }
 
 /* Bytes of a foreign message, or a cut, can leave a text that is not UTF-8. */
@@ -84,6 +72,53 @@ finding_add(const struct finder *f, const char *address, const char *fmt, ...)
     }
     REQUIRE(json_array_append_new(f->list, o) == 0, "there is memory");
     return o;
+}
+
+json_t *
+finding_warn(const struct finder *f, const char *address, uint16_t rule, const char *fmt, ...)
+{
+    const struct picture_member *m = picture_member_at(f->picture, address);
+    json_t *facts = json_object();
+    char what[TEXT_MAX];
+    va_list args;
+
+    va_start(args, fmt);
+    (void)vsnprintf(what, sizeof what, fmt, args);
+    va_end(args);
+    api_put_cause(facts, "what", f->picture, what);
+    json_t *finding =
+        finding_add(f, address, "%s: %s", m != NULL ? m->name : address, get_text(facts, "what"));
+
+    (void)json_object_set_new(finding, "facts", facts);
+    finding_advise(finding, "Nothing: it ends by itself.", NULL);
+    finding_set_rule(finding, rule);
+    put_text(finding, "label", "Warning");
+    return finding;
+}
+
+void
+finding_set_title(json_t *finding, const char *title)
+{
+    put_text(finding_facts(finding), "title", title);
+    (void)json_object_set_new(
+        finding, "text", json_sprintf("%s: %s", title, get_text(finding, "text")));
+    (void)json_object_del(finding, "label");
+}
+
+json_t *
+finding_facts(const json_t *finding)
+{
+    return json_object_get(finding, "facts");
+}
+
+void
+finding_set_rule(json_t *finding, uint16_t rule)
+{
+    if (rule != RULE_NONE) {
+        finding_advise(finding, rule_to_do(rule), NULL);
+        put_text(finding, "see", kinds_page_of(rule));
+        put_int(finding, "rule", rule);
+    }
 }
 
 void

@@ -1,5 +1,5 @@
 /*
- * finding.h - the kinds of findings, and how a function of kinds.def adds one to the list.
+ * finding.h - how a function of kinds.def adds one to the list.
  *
  * A finding is a JSON object with the keys of docs/reference/http-api.md, because agents send it to
  * each other and to clients in that form.
@@ -12,54 +12,35 @@
 #include <jansson.h>
 
 #include "agent/api/api_picture.h"
-#include "agent/core/advice/advice.h"
-
-#define FINDING_RULES_MAX 8
-#define FINDING_NEVER (-1)
-
-enum finding_severity { SEVERITY_NOTE, SEVERITY_WARNING, SEVERITY_PROBLEM, SEVERITY_CRITICAL };
-
-/* Which agent can find it. The others have it from that agent's report. */
-enum finding_scope { SCOPE_EVERY_AGENT = 0, SCOPE_OWN, SCOPE_RAFT_LEADER };
-
-struct finder;
-
-struct finding_kind {
-    const char *code;
-    enum finding_severity severity;
-    int tell_after_s;
-    const char *topic;
-    const char *see;
-    const char *risk;
-    void (*find)(const struct finder *finder);
-    enum finding_scope scope; /* of what `find` adds */
-    uint16_t rules[FINDING_RULES_MAX];
-    enum advice_problem problem; /* for find_outage() */
-    const char *stops_writes;    /* the verdict's title while the finding holds; or NULL */
-    bool doubts_writes;
-    bool is_unready;   /* a failover would not work */
-    bool is_told_once; /* its end is no news */
-    bool is_quoting;   /* its text has words of users, in which an address stays an address */
-};
+#include "agent/api/findings/kinds.h"
 
 /* What a function of kinds.def works with. */
 struct finder {
     const struct picture *picture;
     const struct advice *advice;
     const struct readiness *readiness;
-    const struct finding_kind *kinds; /* all of them, */
-    size_t n_kinds;
-    const struct finding_kind *kind; /* and the one that is looked for */
+    const struct finding_kind *kind; /* the one that is looked for */
     json_t *list;
 };
-
-/* The kind that names the rule, else the last one. */
-const struct finding_kind *finding_kind_of_rule(const struct finder *f, uint16_t rule);
 
 /* Adds a finding about the member at `address`, or about the cluster for NULL. The format gives
  * the line that hactl prints. */
 json_t *finding_add(const struct finder *f, const char *address, const char *fmt, ...)
     HA_PRINTF(3, 4);
+
+/* The same for a finding that is also a line of "drift" (warnings.h). The format gives what follows
+ * the member's name. A rule other than RULE_NONE gives the advice and the page. */
+json_t *
+finding_warn(const struct finder *f, const char *address, uint16_t rule, const char *fmt, ...)
+    HA_PRINTF(4, 5);
+
+/* Makes that finding a line of "alerts" instead, which says that a server or a disk fails. */
+void finding_set_title(json_t *finding, const char *title);
+
+/* The further keys of that line; NULL for a finding that has no line. */
+json_t *finding_facts(const json_t *finding);
+
+void finding_set_rule(json_t *finding, uint16_t rule);
 
 /* What to do, and the command to paste. Either may be NULL. */
 void finding_advise(json_t *finding, const char *to_do, const char *command);

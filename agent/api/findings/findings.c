@@ -6,34 +6,13 @@
 #include "agent/api/backup/backup_pages.h"
 #include "agent/api/findings/board.h"
 #include "agent/api/findings/finders.h"
-#include "base/manual.h"
 #include "base/text.h"
 
-#define NEVER FINDING_NEVER
-#define RULES(...) .rules = {__VA_ARGS__}
-#define FINDING(code_, severity_, after_, topic_, entry_, function_, ...)                          \
-    {.code = (code_),                                                                              \
-     .severity = SEVERITY_##severity_,                                                             \
-     .tell_after_s = (after_),                                                                     \
-     .topic = (topic_),                                                                            \
-     .see = MANUAL_LINK(entry_),                                                                   \
-     .find = (function_),                                                                          \
-     .risk = __VA_ARGS__},
+#define FINDING(code, severity, after, topic, entry, function, ...) function,
 
-static const struct finding_kind KINDS[] = {
+static void (*const FUNCTIONS[])(const struct finder *f) = {
 #include "agent/api/findings/kinds.def"
 };
-
-const struct finding_kind *
-findings_kind(const char *code)
-{
-    for (size_t i = 0; i < HA_COUNT_OF(KINDS); i++) {
-        if (strcmp(KINDS[i].code, code) == 0) {
-            return &KINDS[i];
-        }
-    }
-    return NULL;
-}
 
 static int64_t
 get_int(const json_t *object, const char *key)
@@ -41,26 +20,36 @@ get_int(const json_t *object, const char *key)
     return json_integer_value(json_object_get(object, key));
 }
 
-static json_t *
-find_all(const struct picture *p)
+static void
+find_rows(struct finder *f, bool is_last)
+{
+    for (size_t i = 0; i < HA_COUNT_OF(FUNCTIONS); i++) {
+        f->kind = &FINDING_KINDS[i];
+        if (f->kind->is_found_last != is_last) {
+            continue;
+        }
+        if (f->kind->scope != SCOPE_RAFT_LEADER || f->picture->core->raft.is_ready) {
+            FUNCTIONS[i](f);
+        }
+        /* An outage is judged by the advice alone. */
+        if (FUNCTIONS[i] != find_by_rule && f->kind->problem == PROBLEM_NONE) {
+            find_by_rule(f);
+        }
+    }
+}
+
+json_t *
+findings_seen_here(const struct picture *p)
 {
     struct advice advice;
     struct readiness readiness;
-    struct finder f = {.picture = p,
-                       .advice = &advice,
-                       .readiness = &readiness,
-                       .kinds = KINDS,
-                       .n_kinds = HA_COUNT_OF(KINDS),
-                       .list = json_array()};
+    struct finder f = {
+        .picture = p, .advice = &advice, .readiness = &readiness, .list = json_array()};
 
     core_advise(p, backup_is_restoring(p), &advice);
     core_readiness(p->core, &readiness);
-    find_warnings(&f);
-    for (f.kind = KINDS; f.kind < KINDS + HA_COUNT_OF(KINDS); f.kind++) {
-        if (f.kind->scope != SCOPE_RAFT_LEADER || p->core->raft.is_ready) {
-            f.kind->find(&f);
-        }
-    }
+    find_rows(&f, false);
+    find_rows(&f, true);
     return f.list;
 }
 
@@ -166,6 +155,7 @@ complete(const struct picture *p, const struct api_board *board, json_t *finding
     picture_time((uint64_t)since_ms, when);
     put_text(finding, "since", when);
     put_int(finding, "since_ms", since_ms);
+    (void)json_object_del(finding, "facts");
     (void)json_object_del(finding, "muted_until");
     if (until_ms > now_ms) {
         picture_time((uint64_t)until_ms, when);
@@ -183,8 +173,8 @@ rank_of(const json_t *finding)
                          : kind->stops_writes != NULL ? 0
                                                       : 1 + SEVERITY_CRITICAL - kind->severity;
 
-    return group * (HA_COUNT_OF(KINDS) + 1) +
-           (kind == NULL ? HA_COUNT_OF(KINDS) : (size_t)(kind - KINDS));
+    return group * (N_FINDING_KINDS + 1) +
+           (kind == NULL ? N_FINDING_KINDS : (size_t)(kind - FINDING_KINDS));
 }
 
 static void
@@ -210,7 +200,7 @@ findings_json(const struct picture *p)
 {
     static const struct api_board NONE = {0};
     const struct api_board *board = p->view->board != NULL ? p->view->board : &NONE;
-    json_t *list = find_all(p);
+    json_t *list = findings_seen_here(p);
     json_t *sorted = json_array();
 
     take_reports(p, board, list);

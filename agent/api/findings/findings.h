@@ -13,6 +13,9 @@
 #include "agent/api/gateway/gateway_roll.h"
 #include "agent/api/metrics_page.h"
 
+/* What this agent finds itself, with the facts for warnings.h, and without times. */
+json_t *findings_seen_here(const struct picture *p);
+
 /* The gravest come first. */
 json_t *findings_json(const struct picture *p);
 
@@ -21,9 +24,6 @@ json_t *findings_to_report(const struct picture *p, const json_t *findings);
 
 /* The board's, brought up to the moment of the picture. */
 struct gateway_primary findings_gateway_primary(const struct picture *p);
-
-/* NULL for a code that this version does not know. */
-const struct finding_kind *findings_kind(const char *code);
 
 void
 findings_put_metrics(struct metrics_page *page, const struct picture *p, const json_t *findings);

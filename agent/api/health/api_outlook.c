@@ -1,10 +1,7 @@
 #include "agent/api/health/api_outlook.h"
 
-#include <string.h>
-
 #include "agent/api/api_json.h"
 #include "agent/api/api_picture.h"
-#include "agent/api/health/api_warnings.h"
 #include "agent/api/metrics_page.h"
 #include "agent/core/io/outlook.h"
 
@@ -96,7 +93,6 @@ api_outlook_put(json_t *status, const struct picture *p)
     }
     json_t *o = json_object();
     json_t *disks = json_array();
-    json_t *warnings = api_warnings_json(p);
 
     for (size_t i = 0; i < outlook->n_disks; i++) {
         (void)json_array_append_new(disks, disk_json(&outlook->disks[i]));
@@ -106,8 +102,6 @@ api_outlook_put(json_t *status, const struct picture *p)
         put_server(o, outlook);
     }
     (void)json_object_set_new(status, "outlook", o);
-    (void)json_array_extend(json_object_get(status, "drift"), warnings);
-    json_decref(warnings);
 }
 
 /* ---- metrics; no name in an outlook needs escaping ---- */
@@ -186,38 +180,11 @@ put_server_metrics(struct metrics_page *page, const struct outlook_server *serve
     }
 }
 
-static void
-put_warning_metrics(struct metrics_page *page, const struct picture *p)
-{
-    static const char *const CODES[] = {"xmin_held",
-                                        "xid_wraparound",
-                                        "multixact_wraparound",
-                                        "slot_keeps_wal",
-                                        "wal_unarchived",
-                                        "disk_fills"};
-    json_t *warnings = api_warnings_json(p);
-
-    metrics_head(page, "hawser_warnings", "gauge", "Warnings about disks and vacuum, by code.");
-    for (size_t i = 0; i < HA_COUNT_OF(CODES); i++) {
-        uint64_t n = 0;
-
-        for (size_t k = 0; k < json_array_size(warnings); k++) {
-            const char *code =
-                json_string_value(json_object_get(json_array_get(warnings, k), "code"));
-
-            n += code != NULL && strcmp(code, CODES[i]) == 0;
-        }
-        sample(page, "hawser_warnings", "code", CODES[i], n);
-    }
-    json_decref(warnings);
-}
-
 void
 api_outlook_put_metrics(struct metrics_page *page, const struct picture *p)
 {
     const struct outlook *outlook = p->view->outlook;
 
-    put_warning_metrics(page, p);
     if (outlook == NULL) {
         return;
     }

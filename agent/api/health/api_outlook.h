@@ -11,7 +11,7 @@
 struct metrics_page;
 struct picture;
 
-/* Adds "outlook" to the status, and the warnings to its "drift". */
+/* Adds "outlook" to the status. */
 void api_outlook_put(json_t *status, const struct picture *p);
 
 void api_outlook_put_metrics(struct metrics_page *page, const struct picture *p);

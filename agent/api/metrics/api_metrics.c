@@ -6,6 +6,7 @@
 
 #include "agent/api/backup/backup_pages.h"
 #include "agent/api/findings/verdict.h"
+#include "agent/api/findings/warnings.h"
 #include "agent/api/health/api_outlook.h"
 #include "agent/api/health/api_scrub.h"
 #include "agent/api/metrics/api_figures.h"
@@ -14,7 +15,6 @@
 #include "agent/api/schedule/schedule_pages.h"
 #include "agent/api/settings/api_declared.h"
 #include "agent/api/site/api_site.h"
-#include "agent/api/status/api_advice.h"
 #include "agent/api/upgrade/api_upgrade.h"
 #include "agent/core/advice/standstill.h"
 #include "agent/core/lease/short_lease.h"
@@ -73,7 +73,6 @@ put_cluster(struct metrics_page *page, const struct picture *p)
 {
     const struct core *core = p->view->core;
     const struct state *s = &core->state;
-    json_t *drift = api_drift_json(p);
     char labels[128];
     size_t n_voters = 0;
     size_t n_fresh = 0;
@@ -101,8 +100,6 @@ put_cluster(struct metrics_page *page, const struct picture *p)
         page, "hawser_declaration_generation", "Generation of the declaration.", s->generation);
     metrics_gauge(
         page, "hawser_document_version", "Version of the declared settings.", s->document_version);
-    metrics_gauge(
-        page, "hawser_drift", "Lines of drift in this agent's status.", json_array_size(drift));
     metrics_gauge(page,
                   "hawser_schedules_waiting",
                   "Scheduled switchovers and restarts that have not begun.",
@@ -123,7 +120,6 @@ put_cluster(struct metrics_page *page, const struct picture *p)
                     "hawser_messages_unknown_total",
                     "Messages of other agents that only their later version knows: ignored.",
                     n_unknown);
-    json_decref(drift);
     put_readers(page, p);
     put_mile(page, s);
 }
@@ -653,6 +649,7 @@ api_metrics_text(const struct picture *p)
     api_site_put_metrics(&page, p);
     put_health(&page, view);
     put_progress(&page, view->core);
+    warnings_put_metrics(&page, p);
     api_outlook_put_metrics(&page, p);
     put_problems(&page, p);
     put_hooks(&page, &view->hooks);

@@ -1,7 +1,28 @@
 #include "agent/api/settings/api_settings.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "agent/api/api_json.h"
-#include "agent/core/advice/warnings.h"
+
+/* Each of these texts ends with the place for the names, or has none. */
+void
+api_settings_say_fault(const struct pg_settings_facts *facts, char out[SETTINGS_FAULT_MAX])
+{
+    const uint16_t rule = health_settings_rule(facts);
+    const char *text = rule_text(rule);
+
+    out[0] = '\0';
+    if (rule != RULE_NONE) {
+        (void)snprintf(out,
+                       SETTINGS_FAULT_MAX,
+                       "%.*s%s (rule %u)",
+                       (int)strcspn(text, "%"),
+                       text,
+                       facts->faulty,
+                       rule);
+    }
+}
 
 void
 api_settings_put(json_t *member, const struct pg_settings_facts *facts)
@@ -19,7 +40,7 @@ api_settings_put(json_t *member, const struct pg_settings_facts *facts)
     put_text_or_null(o, "pending_restart", facts->pending);
     put_bool(o, "only_lowers", facts->only_lowers);
     if (rule != RULE_NONE) {
-        warnings_settings_fault(facts, fault);
+        api_settings_say_fault(facts, fault);
         put_int(o, "rule", rule);
         put_text(o, "why", fault);
         put_text(o, "do", rule_to_do(rule));

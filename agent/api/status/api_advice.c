@@ -6,7 +6,6 @@
 #include "agent/api/backup/backup_pages.h"
 #include "agent/api/findings/board.h"
 #include "agent/core/advice/advice.h"
-#include "agent/core/advice/warnings.h"
 #include "agent/core/failover/loss.h"
 #include "agent/core/replication/candidate.h"
 #include "agent/core/replication/rules_slots.h"
@@ -46,8 +45,8 @@ with_whole_cause(const struct picture *p, const struct picture_member *m, const 
     return json_sprintf("%.*s%.*s%s", (int)(at - text), text, (int)strcspn(rest, ";"), rest, at);
 }
 
-static void
-put_cause(json_t *o, const char *key, const struct picture *p, const char *text)
+void
+api_put_cause(json_t *o, const char *key, const struct picture *p, const char *text)
 {
     put_text(o, key, text);
     for (size_t i = 0; i < p->n; i++) {
@@ -110,7 +109,7 @@ api_advice_json(const struct picture *p)
         (void)json_array_append_new(absent, json_string(advice.absent[i]));
     }
     put_text(o, "code", advice_problem_code(advice.problem));
-    put_cause(o, "why", p, advice.why);
+    api_put_cause(o, "why", p, advice.why);
     add_last_words(o, p, &advice);
     put_text_or_null(o, "risk", advice.risk);
     put_text(o, "do", sentence);
@@ -118,76 +117,6 @@ api_advice_json(const struct picture *p)
     (void)json_object_set_new(o, "steps", steps);
     (void)json_object_set_new(o, "absent", absent);
     return o;
-}
-
-/* Where a sink puts its warnings. */
-struct gathering {
-    const struct picture *picture;
-    json_t *list;
-};
-
-static void
-append_warning(const struct gathering *to, const struct warning *w)
-{
-    json_t *o = json_object();
-
-    put_text(o, "address", w->address);
-    put_text(o, "name", w->name);
-    put_cause(o, "what", to->picture, w->what);
-    put_text(o, w->title == NULL ? "do" : "title", w->title == NULL ? w->to_do : w->title);
-    put_text(o, "see", w->see);
-    put_text(o, "code", w->code);
-    if (w->rule != RULE_NONE) {
-        put_int(o, "rule", w->rule);
-    }
-    if (w->flag != NULL) {
-        put_bool(o, w->flag, true);
-    }
-    (void)json_array_append_new(to->list, o);
-}
-
-static void
-take_drift(void *to, const struct warning *w)
-{
-    if (w->title == NULL) {
-        append_warning(to, w);
-    }
-}
-
-static void
-take_alert(void *to, const struct warning *w)
-{
-    if (w->title != NULL) {
-        append_warning(to, w);
-    }
-}
-
-json_t *
-api_drift_json(const struct picture *p)
-{
-    struct gathering to = {p, json_array()};
-    const struct warning_sink sink = {p, take_drift, &to};
-    struct backup_problem problems[BACKUP_PROBLEMS_MAX];
-    const size_t n = p->leader == NULL ? 0 : backup_problems(p->view, problems);
-
-    core_warnings(&sink);
-    for (size_t i = 0; i < n; i++) { /* the primary's agent is in charge of the backups */
-        warn(&sink,
-             (struct warning){.address = p->leader->address, .rule = problems[i].rule},
-             "%s",
-             problems[i].text);
-    }
-    return to.list;
-}
-
-json_t *
-api_alerts_json(const struct picture *p)
-{
-    struct gathering to = {p, json_array()};
-    const struct warning_sink sink = {p, take_alert, &to};
-
-    core_warnings(&sink);
-    return to.list;
 }
 
 void

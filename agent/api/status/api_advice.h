@@ -1,5 +1,5 @@
 /*
- * api_advice.h - the core's advice, warnings and ranking as JSON.
+ * api_advice.h - the core's advice and ranking as JSON.
  *
  * Each JSON is a new reference.
  */
@@ -19,9 +19,8 @@ const char *api_last_failure(const struct picture *picture, const struct picture
 /* The fault that has ended the agent of that silent member, if it could still say so; else "". */
 const char *api_last_words(const struct picture *picture, const char *address);
 
-/* The warnings without a title, and those with one. */
-json_t *api_drift_json(const struct picture *picture);
-json_t *api_alerts_json(const struct picture *picture);
+/* Puts the text, with the whole of each member's cause that its status has cut. */
+void api_put_cause(json_t *o, const char *key, const struct picture *p, const char *text);
 
 /* Adds "failover_rank" and "switchover_rank" to the object of a member that has them. */
 void api_ranks_put(json_t *member, const struct core *core, uint64_t id);

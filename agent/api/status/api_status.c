@@ -10,7 +10,9 @@
 #include "agent/api/api_json.h"
 #include "agent/api/api_picture.h"
 #include "agent/api/backup/backup_pages.h"
+#include "agent/api/findings/kinds.h"
 #include "agent/api/findings/verdict.h"
+#include "agent/api/findings/warnings.h"
 #include "agent/api/gateway/api_gateways.h"
 #include "agent/api/gateway/api_hold.h"
 #include "agent/api/health/api_outlook.h"
@@ -23,7 +25,6 @@
 #include "agent/api/status/api_advice.h"
 #include "agent/api/status/api_tags.h"
 #include "agent/api/upgrade/api_upgrade.h"
-#include "agent/core/advice/warning.h"
 #include "agent/core/failover/loss.h"
 #include "agent/core/io/rules.h"
 #include "agent/core/replication/candidate.h"
@@ -318,7 +319,7 @@ put_rule(json_t *o, uint16_t rule, const char *why)
     put_text(o, "why", why);
     if (rule_to_do(rule)[0] != 0) {
         put_text(o, "do", rule_to_do(rule));
-        put_text(o, "see", warning_link_of(rule));
+        put_text(o, "see", kinds_page_of(rule));
     }
 }
 
@@ -394,7 +395,7 @@ member_json(const struct picture *p, const struct picture_member *m)
     }
     api_ranks_put(o, p->core, m->id);
     put_rule(o, st->rule, st->why);
-    put_if_true(o, "needs_attention", warning_asks_attention(st->rule));
+    put_if_true(o, "needs_attention", kinds_asks_attention(st->rule));
     return o;
 }
 
@@ -515,8 +516,7 @@ api_status_facts_json(const struct picture *p)
         (void)json_array_append_new(members, member_json(p, &p->members[i]));
     }
     (void)json_object_set_new(o, "members", members);
-    (void)json_object_set_new(o, "drift", api_drift_json(p));
-    (void)json_object_set_new(o, "alerts", api_alerts_json(p));
+    warnings_put_status(o, p);
     put_expelled(o, s);
     api_outlook_put(o, p);
     api_upgrade_put(o, core);

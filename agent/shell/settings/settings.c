@@ -4,7 +4,7 @@
 
 #include "agent/api/api_answer.h"
 #include "agent/api/api_json.h"
-#include "agent/core/advice/warnings.h"
+#include "agent/api/settings/api_settings.h"
 #include "agent/postgres/settings/pg_declared.h"
 #include "agent/postgres/settings/pg_running.h"
 #include "agent/shell/http/audit.h"
@@ -89,7 +89,7 @@ node_json(const struct agent *agent)
     json_t *o = json_object();
     json_t *list = json_array();
 
-    warnings_settings_fault(&facts->settings, fault);
+    api_settings_say_fault(&facts->settings, fault);
     if (agent->postgres != NULL) {
         document_mask_text(pg_running_refusal(agent->postgres), refusal, sizeof refusal);
         pg_running_walk(agent->postgres, add_row, list);

@@ -5,8 +5,9 @@
  *
  * Without a primary there must be advice, and an operator must be able to follow each step of it.
  */
+#include "agent/api/api_json.h"
+#include "agent/api/findings/findings.h"
 #include "agent/core/advice/advice.h"
-#include "agent/core/advice/warnings.h"
 #include "agent/core/failover/loss.h"
 #include "agent/core/failover/readiness.h"
 #include "tests/lib/sim/sim.h"
@@ -93,13 +94,19 @@ why_impossible(const struct picture *p, const struct advice *advice, const struc
 }
 
 static void
-note_warning(void *context, const struct warning *w)
+judge_warnings(struct sim_node *n, const struct picture *p)
 {
-    struct sim_node *n = context;
+    json_t *findings = findings_seen_here(p);
 
-    if (w->what[0] == 0 || w->to_do[0] == 0) {
-        sim_violation(n->sim, n, "the warning %s (rule %u) says nothing", w->code, w->rule);
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        const json_t *f = json_array_get(findings, i);
+
+        if (finding_facts(f) != NULL &&
+            (get_text(finding_facts(f), "what")[0] == 0 || get_text(f, "do")[0] == 0)) {
+            sim_violation(n->sim, n, "the warning %s says nothing", get_text(f, "id"));
+        }
     }
+    json_decref(findings);
 }
 
 static void
@@ -107,9 +114,11 @@ judge_advice(struct sim_node *n)
 {
     static struct picture p;
     static struct advice advice;
+    static struct api_view view;
 
-    picture_of_core(&p, &n->core, n->core.now, n->core.wall_ms);
-    core_warnings(&(struct warning_sink){&p, note_warning, n});
+    view = (struct api_view){.core = &n->core, .now = n->core.now, .wall_ms = n->core.wall_ms};
+    picture_make(&p, &view);
+    judge_warnings(n, &p);
     core_advise(&p, false, &advice);
     if (p.leader == NULL && p.standby_leader == NULL && advice.n_steps == 0) {
         sim_violation(n->sim, n, "sees no primary, and has no advice");

@@ -1,4 +1,5 @@
 """Warnings and alerts link to entries of the troubleshooting page, and those entries exist."""
+import pathlib
 import re
 import subprocess
 
@@ -30,10 +31,13 @@ def check_entries(anchors):
                     for rule in group["rules"]
                     if "alert" in rule
                     and not re.search(LINK, rule["annotations"].get("runbook_url", "")))
-    warned, linked = (set(re.findall(r"RULE_\w+", "".join(
-        read(f"agent/core/advice/{name}.c") for name in names)))
-        for names in (("warnings", "warnings_membership"), ("warning",)))
-    yield from (f"agent/core/advice/warning.c: the warning of {rule} has no entry"
-                for rule in sorted(warned - linked - {"RULE_NONE"}))
+    table, doctor = read("agent/api/findings/kinds.def"), read("tools/hactl/health/doctor.c")
+    warned = {rule for path in pathlib.Path(ROOT, "agent/api/findings").glob("find_*.c")
+              for rule in re.findall(r"finding_warn\([^\"]*?(RULE_\w+)", path.read_text())}
+    yield from (f"agent/api/findings/kinds.def: no row names {rule}"
+                for rule in sorted(warned - {"RULE_NONE", *re.findall(r"RULE_\w+", table)}))
+    yield from (f"hactl doctor has no heading for the topic {topic}"
+                for topic in set(re.findall(r'\nFINDING\("\w+", \w+, \w+, "([^"]+)"', table))
+                if f'{{"{topic}",' not in doctor and f"'{topic}'," not in doctor)
     yield from (f"{PAGE}: users do not see `{number}`: quote the message"
                 for number in re.findall(r"\brules?\s\d+|\(\d{3}\)", read(PAGE)))

@@ -484,8 +484,9 @@ def rule_rules(tree):
     # The core knows nothing of certificates and the audit: the shell logs their rules.
     core += " ".join(call for p in sources if p.startswith("agent/shell/")
                      for call in re.findall(r"log_write_rule\([^;]*", tree.code(p)))
-    # Nor of backups, whose rules are found in their record.
-    core += "".join(tree.code(p) for p in sources if p.startswith("agent/api/backup/"))
+    # Nor of backups, whose rules are found in their record, or of rules that only findings cite.
+    core += "".join(tree.code(p) for p in sources
+                    if p.startswith(("agent/api/backup/", "agent/api/findings/find_")))
     explained = set(re.findall(r"\w+_explain\([^;]*?\b(RULE_\w+)", core))
     seen = set()
     for match in RULE_ENTRY.finditer(tree.text(RULE_TABLE)):

@@ -14,7 +14,6 @@
 #include "agent/api/findings/board.h"
 #include "agent/api/findings/findings.h"
 #include "agent/api/findings/verdict.h"
-#include "agent/core/advice/warning.h"
 #include "tests/unit/core/core_scenes.h"
 
 static struct core core;
@@ -99,8 +98,7 @@ no_rule_that_asks_for_attention_is_green(void **state)
     for (uint16_t rule = 1; rule < 1000; rule++) {
         scene_peer(&core, 2)->status.rule = rule;
         /* With those two, the primary's phase of commits is what is judged. */
-        if (warning_asks_attention(rule) && rule != RULE_COMMITS_WAIT &&
-            rule != RULE_CLIENTS_WAIT) {
+        if (kinds_asks_attention(rule) && rule != RULE_COMMITS_WAIT && rule != RULE_CLIENTS_WAIT) {
             assert_string_not_equal(look(), "Healthy:");
         }
     }

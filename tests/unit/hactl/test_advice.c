@@ -355,6 +355,14 @@ an_older_agent_gets_no_command_by_a_guess(void **state)
     assert_string_equal(picture_text(advice_successor(status, false), "name"), "n2");
 }
 
+static bool
+is_of_server_or_disk(const json_t *finding)
+{
+    const char *topic = picture_text(finding, "topic");
+
+    return strcmp(topic, "Health") == 0 || strcmp(topic, "Disks") == 0;
+}
+
 static void
 check_alert(const char *wanted)
 {
@@ -364,7 +372,7 @@ check_alert(const char *wanted)
     for (size_t i = json_array_size(findings); i > 0; i--) {
         const json_t *f = json_array_get(findings, i - 1);
 
-        text = strcmp(picture_text(f, "topic"), "Health") == 0 ? picture_text(f, "text") : text;
+        text = is_of_server_or_disk(f) ? picture_text(f, "text") : text;
     }
     assert_string_equal(text, wanted);
     json_decref(findings);
@@ -378,7 +386,7 @@ check_alerts_have_advice(void)
     for (size_t i = 0; i < json_array_size(findings); i++) {
         const json_t *f = json_array_get(findings, i);
 
-        if (strcmp(picture_text(f, "topic"), "Health") == 0) {
+        if (is_of_server_or_disk(f)) {
             assert_string_not_equal(picture_text(f, "do"), "");
         }
     }

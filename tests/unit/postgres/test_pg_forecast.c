@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "agent/api/api_picture.h"
-#include "agent/api/health/api_warnings.h"
+#include "agent/api/findings/warnings.h"
 #include "agent/postgres/health/pg_forecast.h"
 
 #define MB (UINT64_C(1) << 20)
@@ -19,7 +19,7 @@
 static struct outlook outlook;
 static struct outlook_disk *const disk = &outlook.disks[0];
 static struct core core;
-static const struct api_view view = {.outlook = &outlook};
+static const struct api_view view = {.core = &core, .outlook = &outlook};
 static struct picture picture = {.core = &core, .view = &view};
 
 static int
@@ -58,10 +58,22 @@ measure(struct outlook_server *server, uint64_t later_s)
     return pg_forecast_count_warnings(&outlook);
 }
 
+static json_t *
+drift_json(void)
+{
+    json_t *status = json_object();
+
+    warnings_put_status(status, &picture);
+    json_t *list = json_incref(json_object_get(status, "drift"));
+
+    json_decref(status);
+    return list;
+}
+
 static void
 assert_says(const char *text)
 {
-    json_t *list = api_warnings_json(&picture);
+    json_t *list = drift_json();
 
     assert_int_equal(json_array_size(list), 1);
     assert_string_equal(json_string_value(json_object_get(json_array_get(list, 0), "what")), text);
@@ -182,7 +194,7 @@ a_slot_stays_named_while_its_server_is_stopped(void **state)
 
     core.state.is_opened = true;
     core.state.holder = core.durable.id + 1;
-    json_t *list = api_warnings_json(&picture);
+    json_t *list = drift_json();
 
     assert_int_equal(json_array_size(list), 0);
     json_decref(list);

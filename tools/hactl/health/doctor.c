@@ -49,6 +49,35 @@ struct doctor {
     unsigned n[HA_COUNT_OF(VERDICTS)];
 };
 
+static enum verdict
+verdict_named(const char *name)
+{
+    enum verdict verdict = OK;
+
+    while (verdict < PROBLEM && strcmp(VERDICTS[verdict].name, name) != 0) {
+        verdict++;
+    }
+    return verdict;
+}
+
+/* The gravest verdict that a topic has among the first `n` lines. */
+static enum verdict
+worst_of(const struct doctor *d, const char *topic, size_t n)
+{
+    enum verdict worst = OK;
+
+    for (size_t i = 0; i < n; i++) {
+        const json_t *f = json_array_get(d->findings, i);
+        const enum verdict verdict = verdict_named(picture_text(f, "verdict"));
+
+        if (strcmp(picture_text(f, "topic"), topic) == 0 && verdict > worst) {
+            worst = verdict;
+        }
+    }
+    return worst;
+}
+
+/* The agents' findings come first in each topic, and a figure below one of those is not "ok". */
 static void HA_PRINTF(3, 4) find(struct doctor *d, enum verdict verdict, const char *fmt, ...)
 {
     va_list args;
@@ -56,6 +85,9 @@ static void HA_PRINTF(3, 4) find(struct doctor *d, enum verdict verdict, const c
     va_start(args, fmt);
     json_t *text = json_vsprintf(fmt, args);
     va_end(args);
+    if (verdict == OK && worst_of(d, d->topic, json_array_size(d->findings)) >= WARNING) {
+        verdict = NOTE;
+    }
     /* clang-format off */
     (void)json_array_append_new(d->findings, json_pack("{s:s, s:s, s:o}", "verdict",
         VERDICTS[verdict].name, "topic", d->topic, "text", text != NULL ? text : json_string("?")));
@@ -506,13 +538,10 @@ check_postgres(struct doctor *d)
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const char *name = "";
         const char *text = "";
-        enum verdict verdict = OK;
 
         if (json_unpack(json_array_get(rows, i), "[sss]", &name, &d->topic, &text) == 0) {
-            while (verdict < PROBLEM && strcmp(VERDICTS[verdict].name, name) != 0) {
-                verdict++;
-            }
-            find(d, verdict, "%s", text);
+            take_findings(d, d->topic);
+            find(d, verdict_named(name), "%s", text);
         }
     }
     d->topic = "PostgreSQL";
@@ -565,17 +594,16 @@ print_page(const struct doctor *d)
         /* These quote what users wrote, in which an address stays an address. */
         const bool quotes = strcmp(topic, "Settings") == 0 || strcmp(topic, "Security") == 0 ||
                             strcmp(topic, "Logs, hooks") == 0;
-        size_t v = 0;
+        const enum verdict v = verdict_named(picture_text(f, "verdict"));
+        const bool is_figure = v == NOTE && worst_of(d, topic, i) >= WARNING;
+        const char *heading = strcmp(topic, "Drift") == 0 ? "Deployment" : topic;
 
-        while (v < PROBLEM && strcmp(VERDICTS[v].name, picture_text(f, "verdict")) != 0) {
-            v++;
-        }
         (void)fprintf(c->out,
                       "%s%-7s%s  %-13s ",
                       c->has_color ? VERDICTS[v].color : "",
-                      VERDICTS[v].label,
+                      is_figure ? "" : VERDICTS[v].label,
                       c->has_color ? "\x1b[0m" : "",
-                      strcmp(topic, "Drift") == 0 ? "Warnings" : topic);
+                      is_figure ? "" : heading);
         plain_printf(quotes ? NULL : d->picture, c->out, "%s\n", picture_text(f, "text"));
     }
     (void)fprintf(c->out, "Problems: %u, warnings: %u\n", d->n[PROBLEM], d->n[WARNING]);

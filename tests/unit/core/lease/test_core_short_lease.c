@@ -9,7 +9,8 @@
 
 #include <cmocka.h>
 
-#include "agent/core/advice/warnings.h"
+#include "agent/api/api_json.h"
+#include "agent/api/findings/findings.h"
 #include "tests/lib/corelab.h"
 
 #define SHORT_MS 500
@@ -35,23 +36,25 @@ lease_ms(void)
     return lab.nodes[0].core.lease.length_ms;
 }
 
-static void
-note_code(void *code, const struct warning *w)
-{
-    if (w->flag != NULL && strcmp(w->flag, "is_local") == 0) {
-        *(const char **)code = w->code;
-    }
-}
-
 static const char *
 warning_of_primary(void)
 {
-    static struct picture picture;
+    struct picture picture;
     const struct core *core = &lab.nodes[lab_primary(&lab)].core;
     const char *code = "none";
+    const struct api_view view = {.core = core, .now = core->now, .wall_ms = core->wall_ms};
 
-    picture_of_core(&picture, core, core->now, core->wall_ms);
-    core_warnings(&(struct warning_sink){&picture, note_code, &code});
+    picture_make(&picture, &view);
+    json_t *findings = findings_seen_here(&picture);
+
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        const json_t *f = json_array_get(findings, i);
+
+        if (finding_facts(f) != NULL && get_text(f, "reporter")[0] != 0) {
+            code = findings_kind(get_text(f, "code"))->code;
+        }
+    }
+    json_decref(findings);
     return code;
 }
 

@@ -9,20 +9,29 @@
 
 #include <cmocka.h>
 
-#include "agent/core/advice/warnings.h"
+#include "agent/api/api_json.h"
+#include "agent/api/findings/warnings.h"
 #include "tests/unit/core/core_scenes.h"
 
 static struct core core;
 
 static void
-note(void *codes, const struct warning *w)
+note(char *codes, const json_t *lines, const char *sentence)
 {
-    const size_t len = strlen(codes);
+    for (size_t i = 0; i < json_array_size(lines); i++) {
+        const json_t *w = json_array_get(lines, i);
+        const size_t len = strlen(codes);
 
-    assert_string_equal(w->name, "n3");
-    assert_true(w->what[0] != 0 && w->to_do[0] != 0 && strchr(w->see, '#') != NULL);
-    (void)snprintf(
-        (char *)codes + len, 200 - len, "%s%s/%u", len == 0 ? "" : " ", w->code, w->rule);
+        assert_string_equal(get_text(w, "name"), "n3");
+        assert_true(get_text(w, "what")[0] != 0 && get_text(w, sentence)[0] != 0);
+        assert_non_null(strchr(get_text(w, "see"), '#'));
+        (void)snprintf(codes + len,
+                       200 - len,
+                       "%s%s/%d",
+                       len == 0 ? "" : " ",
+                       get_text(w, "code"),
+                       (int)json_integer_value(json_object_get(w, "rule")));
+    }
 }
 
 static struct status *
@@ -37,9 +46,14 @@ expect(const char *wanted)
 {
     struct picture picture;
     char codes[200] = "";
+    const struct api_view view = {.core = &core, .now = core.now, .wall_ms = SCENE_WALL_MS};
+    json_t *status = json_object();
 
-    picture_of_core(&picture, &core, core.now, SCENE_WALL_MS);
-    core_warnings(&(struct warning_sink){&picture, note, codes});
+    picture_make(&picture, &view);
+    warnings_put_status(status, &picture);
+    note(codes, json_object_get(status, "alerts"), "title");
+    note(codes, json_object_get(status, "drift"), "do");
+    json_decref(status);
     assert_string_equal(codes, wanted);
     scene_healthy(&core, 1);
 }

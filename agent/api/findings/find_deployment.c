@@ -1,0 +1,268 @@
+/*
+ * The findings about what is deployed or declared, and is not in force.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/api/api_json.h"
+#include "agent/api/findings/finders.h"
+#include "agent/api/settings/api_settings.h"
+#include "agent/core/replication/rules_slots.h"
+#include "base/manual.h"
+#include "store/state/environment.h"
+#include "store/state/listing.h"
+#include "store/state/voters.h"
+
+#define WORDS_MAX 200
+
+/*
+ * True for an environment that says what is in force, but for who the primary is. A deploy job or
+ * an operator moves the primary and leaves the environments as they are. Of what an environment
+ * says only the digest is known, so those of all other primaries are compared.
+ */
+static bool
+names_another_primary(const struct state *s, const struct declaration *in_force, uint64_t said)
+{
+    const uint64_t numbers[] = {in_force->number, 0}; /* the job may count, and they may not */
+    struct declaration d = *in_force;
+
+    for (size_t i = 0; i < in_force->n_members * HA_COUNT_OF(numbers); i++) {
+        memcpy(d.primary, in_force->members[i / HA_COUNT_OF(numbers)].address, sizeof d.primary);
+        d.number = numbers[i % HA_COUNT_OF(numbers)];
+        if (listing_digest(s, &d) == said) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void
+warn_of_environment(const struct finder *f, const struct picture_member *m)
+{
+    const struct core *core = f->picture->core;
+    const struct state *s = &core->state;
+    /* Neither a pin nor a variable that is not set is a drift. */
+    const struct declaration deployed = environment_expected(s, state_member(s, m->id));
+
+    if (m->is_self && !declaration_fits_level(&core->config.declaration, s->level)) {
+        (void)finding_warn(f,
+                           m->address,
+                           RULE_READERS_NEED_LEVEL,
+                           "its READER_IPS are not declared: they need level 4 (rule 795)");
+    } else if (m->status.declared != listing_digest(s, &deployed) &&
+               !names_another_primary(s, &deployed, m->status.declared)) {
+        json_t *finding =
+            finding_warn(f,
+                         m->address,
+                         RULE_NONE,
+                         "its environment (HA_*, members) differs from the declaration");
+
+        finding_advise(finding, "Nothing while an update runs; otherwise deploy again.", NULL);
+    }
+}
+
+void
+find_other_environments(const struct finder *f)
+{
+    EACH_MEMBER(m, f->picture)
+    {
+        if (find_is_comparable(f->picture, m)) {
+            warn_of_environment(f, m);
+        }
+    }
+}
+
+void
+find_older_declarations(const struct finder *f)
+{
+    uint64_t newest = f->picture->core->state.generation;
+
+    EACH_MEMBER(m, f->picture)
+    {
+        newest = m->is_fresh && m->status.generation > newest ? m->status.generation : newest;
+    }
+    EACH_MEMBER(m, f->picture)
+    {
+        if (find_is_comparable(f->picture, m) && m->status.generation < newest) {
+            json_t *finding = finding_warn(f,
+                                           m->address,
+                                           RULE_NONE,
+                                           "it has applied declaration %llu of %llu",
+                                           (unsigned long long)m->status.generation,
+                                           (unsigned long long)newest);
+
+            finding_advise(finding,
+                           "Nothing: it catches up. If this lasts, `hactl explain NODE` says why.",
+                           NULL);
+        }
+    }
+}
+
+/* True if the last `hactl declare`, which is a stack's deploy job, named this member; where none
+ * has run, if its own environment does. Of both only a digest is known. */
+static bool
+was_deployed_as_primary(const struct state *s, const struct picture_member *m)
+{
+    const bool has_job = s->job_declared != 0;
+    const uint64_t digest = has_job ? s->job_declared : m->status.declared;
+    struct declaration said = {0};
+
+    if (!has_job) {
+        said = environment_expected(s, state_member(s, m->id));
+    }
+    memset(said.primary, 0, sizeof said.primary);
+    (void)snprintf(said.primary, sizeof said.primary, "%s", m->address);
+    said.number = 0;
+    if (declaration_digest(&said) == digest) {
+        return true;
+    }
+    said.number = s->declaration.number;
+    return declaration_digest(&said) == digest;
+}
+
+/* After a switchover the operator's files still name the old primary. The member that was declared
+ * since may be lost by now, so the advice names the one that serves. A variable that is set for one
+ * deployment only would not do: the next one moves the primary to where the file says. */
+static void
+warn_of_undeployed_move(const struct finder *f, const struct picture_member *m)
+{
+    const struct picture *p = f->picture;
+    const struct state *s = &p->core->state;
+    char to_do[WORDS_MAX];
+
+    if (p->leader == NULL || p->leader == m || strcmp(m->address, s->declaration.primary) == 0 ||
+        !was_deployed_as_primary(s, m)) {
+        return;
+    }
+    (void)snprintf(
+        to_do,
+        sizeof to_do,
+        s->job_declared != 0
+            ? "To keep the primary where it is, name %s as the primary in the file that you "
+              "deploy, and deploy it; that restarts nothing."
+            : "To keep the primary where it is, set PRIMARY_IP on all machines, and type: "
+              "hactl declare %s",
+        p->leader->address);
+    json_t *finding = finding_warn(
+        f,
+        m->address,
+        RULE_NONE,
+        "it was deployed as the primary, and %s was declared since; the next deployment can move "
+        "the primary back",
+        s->declaration.primary);
+
+    finding_advise(finding, to_do, NULL);
+}
+
+void
+find_undeployed_move(const struct finder *f)
+{
+    EACH_MEMBER(m, f->picture)
+    {
+        if (f->picture->core->state.cluster_id != 0) {
+            warn_of_undeployed_move(f, m);
+        }
+    }
+}
+
+static void
+warn_of_uncopied_slots(const struct finder *f, const struct picture_member *m)
+{
+    const struct picture *p = f->picture;
+    const struct declaration *d = &p->core->state.declaration;
+
+    if (p->leader == NULL || p->leader == m || !m->is_fresh ||
+        strcmp(m->address, d->primary) != 0 || d->failover != FAILOVER_DECLARED ||
+        m->status.pg.n_slots_uncopied == PG_SLOTS_UNCHECKED ||
+        slots_count_lost(&p->leader->status, &m->status) == 0) {
+        return;
+    }
+    json_t *finding = finding_warn(
+        f,
+        m->address,
+        RULE_SWITCHOVER_WAITS,
+        "it has no usable copy of a slot yet, so the role does not return to it (rule %d)",
+        RULE_SWITCHOVER_WAITS);
+
+    finding_advise(finding, "Keep the slot's consumer running; hactl plan names the slot.", NULL);
+    put_text(finding, "see", MANUAL_LINK("the-role-does-not-return-to-the-declared-primary"));
+}
+
+void
+find_due_switchover(const struct finder *f)
+{
+    const struct picture *p = f->picture;
+    const struct core *core = p->core;
+    const struct state *s = &core->state;
+    const bool is_acted_on =
+        s->declaration.failover == FAILOVER_AUTO && s->generation == s->acted_generation;
+
+    EACH_MEMBER(m, p)
+    {
+        warn_of_uncopied_slots(f, m);
+    }
+    if (p->leader == NULL || s->handover != 0 || is_acted_on ||
+        strcmp(s->declaration.primary, p->leader->address) == 0) {
+        return;
+    }
+    json_t *finding = finding_add(f,
+                                  NULL,
+                                  "The declared primary is %s, and %s serves",
+                                  s->declaration.primary,
+                                  p->leader->address);
+
+    finding_advise(finding, "If this lasts, see what the switchover waits for:", "hactl explain");
+}
+
+void
+find_faulty_settings(const struct finder *f)
+{
+    EACH_MEMBER(m, f->picture)
+    {
+        const uint16_t rule = health_settings_rule(&m->status.pg.settings);
+        char fault[SETTINGS_FAULT_MAX];
+
+        if (find_is_comparable(f->picture, m) && kinds_names(f->kind, rule)) {
+            api_settings_say_fault(&m->status.pg.settings, fault);
+            (void)finding_warn(f, m->address, rule, "%s", fault);
+        }
+    }
+}
+
+/* Standbys must run with the primary's value, but their own files have another. So the value is
+ * lost with the first restart after a switchover. */
+void
+find_alter_system(const struct finder *f)
+{
+    static const char *const NAMES[] = PG_LEAST_NAMES;
+    const struct picture *p = f->picture;
+    char names[WORDS_MAX] = "";
+    unsigned alone = 0;
+    size_t len = 0;
+
+    if (p->leader == NULL) {
+        return;
+    }
+    for (const struct picture_member *m = p->members; m < p->members + p->n; m++) {
+        if (m->is_fresh && m->status.pg.settings.is_read) {
+            alone |=
+                p->leader->status.pg.settings.altered & ~(unsigned)m->status.pg.settings.altered;
+        }
+    }
+    for (size_t i = 0; i < HA_COUNT_OF(NAMES); i++) {
+        if ((alone >> i & 1) != 0) {
+            len += (size_t)snprintf(
+                names + len, sizeof names - len, "%s%s", len == 0 ? "" : ", ", NAMES[i]);
+        }
+    }
+    if (len != 0) {
+        json_t *finding = finding_warn(f,
+                                       p->leader->address,
+                                       RULE_NONE,
+                                       "ALTER SYSTEM has set %s there, but not on all standbys",
+                                       names);
+
+        finding_advise(
+            finding, "To give its values to all members, type: hactl settings adopt", NULL);
+    }
+}

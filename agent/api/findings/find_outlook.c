@@ -1,0 +1,400 @@
+/*
+ * The findings of this member's outlook: its disks, and what holds back vacuum or WAL.
+ */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/api/api_json.h"
+#include "agent/api/findings/finders.h"
+#include "agent/core/io/outlook.h"
+
+#define SENTENCES_MAX 800
+
+/* An operator pastes the commands as a superuser, into a database where an application may have
+ * functions and operators with PostgreSQL's names. So each name has its schema, or PINNED leads. */
+#define PINNED "SET search_path = pg_catalog; "
+
+struct words {
+    char text[32];
+};
+
+static struct words
+size_of(uint64_t bytes)
+{
+    const bool is_large = bytes >> 30 >= 10;
+    struct words out;
+
+    (void)snprintf(out.text,
+                   sizeof out.text,
+                   "%" PRIu64 " %s",
+                   bytes >> (is_large ? 30 : 20),
+                   is_large ? "GB" : "MB");
+    return out;
+}
+
+static struct words
+time_of(uint64_t seconds)
+{
+    static const struct {
+        uint64_t seconds;
+        const char *name;
+    } UNITS[] = {{86400, "days"}, {3600, "h"}, {60, "min"}, {1, "s"}};
+    struct words out;
+    size_t i = 0;
+
+    while (i + 1 < HA_COUNT_OF(UNITS) && seconds < 2 * UNITS[i].seconds) {
+        i++;
+    }
+    (void)snprintf(
+        out.text, sizeof out.text, "%" PRIu64 " %s", seconds / UNITS[i].seconds, UNITS[i].name);
+    return out;
+}
+
+/* A finding whose sentences are still being put together. */
+struct draft {
+    char what[SENTENCES_MAX];
+    char to_do[SENTENCES_MAX];
+    char command[SENTENCES_MAX];
+    json_t *facts;
+};
+
+static void HA_PRINTF(2, 3) say(char text[SENTENCES_MAX], const char *fmt, ...)
+{
+    const size_t len = strlen(text);
+    va_list args;
+
+    va_start(args, fmt);
+    (void)vsnprintf(text + len, SENTENCES_MAX - len, fmt, args);
+    va_end(args);
+}
+
+/* `item` may be NULL. */
+static void
+finish(const struct finder *f, struct draft *w, const char *item)
+{
+    json_t *finding = finding_warn(f, f->picture->core->config.address, RULE_NONE, "%s", w->what);
+
+    /* The database's owner also chooses the role and the time limits of each session there. */
+    if (w->command[0] != 0) {
+        say(w->command, " --pinned");
+        say(w->to_do, " `%s`", w->command);
+    }
+    finding_advise(finding, w->to_do, w->command);
+    if (item != NULL) {
+        finding_set_item(finding, item);
+    }
+    (void)json_object_update(finding_facts(finding), w->facts);
+    json_decref(w->facts);
+}
+
+/* The commands go to the primary, so what a former one knew would mislead. */
+static bool
+has_lost_role(const struct core *core)
+{
+    return core->state.is_opened && core->state.holder != core->durable.id;
+}
+
+static const struct outlook_server *
+server_of(const struct finder *f)
+{
+    static const struct outlook_server NONE = {0};
+    const struct outlook *outlook = f->picture->view->outlook;
+
+    return outlook == NULL || (outlook->server.is_outdated && has_lost_role(f->picture->core))
+               ? &NONE
+               : &outlook->server;
+}
+
+static void
+finish_of_server(const struct finder *f, struct draft *w, const char *item)
+{
+    const struct outlook_server *server = server_of(f);
+
+    if (server->is_outdated) {
+        put_u64(w->facts, "measured_ago_s", server->measured_ago_s);
+        say(w->what, " (as PostgreSQL last said, %s ago)", time_of(server->measured_ago_s).text);
+    }
+    finish(f, w, item);
+}
+
+static void
+advise_on_slot(struct draft *w, const char *name, bool is_active)
+{
+    if (is_active) {
+        say(w->to_do, "Its consumer is connected, and does not keep up: repair or stop it.");
+        return;
+    }
+    say(w->to_do, "Start its consumer. If nobody needs the slot's changes any more, drop it:");
+    say(w->command, "hactl query -c \"SELECT pg_catalog.pg_drop_replication_slot('%s')\"", name);
+}
+
+static void
+name_prepared(struct draft *w, const struct outlook_holder *h)
+{
+    say(w->what, "the prepared transaction %" PRIu64, h->xid);
+    say(w->to_do, "Let its transaction manager finish it. ");
+    if (h->name[0] != 0 && h->database[0] != 0) {
+        say(w->to_do, "If you know that it was committed nowhere else, undo it:");
+        say(w->command, "hactl query -d %s -c \"ROLLBACK PREPARED '%s'\"", h->database, h->name);
+    } else {
+        say(w->to_do, "For COMMIT PREPARED or ROLLBACK PREPARED, look up its name:");
+        say(w->command, "hactl query -c \"TABLE pg_catalog.pg_prepared_xacts\"");
+    }
+}
+
+/* The command spares a session that has gone on to another transaction meanwhile. */
+static void
+name_session(struct draft *w, const struct outlook_holder *h, const char *address)
+{
+    say(w->what, "the session of process %s", h->name);
+    say(w->to_do, "Let its transaction finish, or end the session, which rolls it back:");
+    say(w->command,
+        "hactl query -m %s -c \"" PINNED "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
+        "WHERE pid = %s AND '%" PRIu64 "' IN (backend_xid, backend_xmin)\"",
+        address,
+        h->name,
+        h->xid);
+}
+
+/* A member's slot and application_name are "hawser_" and its address, with underscores. */
+static const struct picture_member *
+member_of_slot(const struct picture *p, const char *slot)
+{
+    for (size_t i = 0; i < p->n; i++) {
+        char name[OUTLOOK_NAME_MAX];
+
+        (void)snprintf(name, sizeof name, "hawser_%s", p->members[i].address);
+        for (char *at = name; (at = strpbrk(at, ".:")) != NULL;) {
+            *at = '_';
+        }
+        if (strcmp(name, slot) == 0) {
+            return &p->members[i];
+        }
+    }
+    return NULL;
+}
+
+static void
+name_standby(struct draft *w, const struct outlook_holder *h, const struct picture *p)
+{
+    const struct picture_member *m = member_of_slot(p, h->name);
+
+    say(w->what, "the standby %s", m != NULL ? m->name : h->name);
+    say(w->to_do, "%s", h->is_active ? "End the oldest transaction there." : "Start that standby.");
+    if (m != NULL && h->is_active) {
+        say(w->to_do, " To find it:");
+        say(w->command,
+            "hactl query -m %s -c \"SELECT pid, xact_start FROM pg_catalog.pg_stat_activity "
+            "WHERE backend_xmin IS NOT NULL ORDER BY 2\"",
+            m->address);
+    }
+}
+
+static void
+add_holder(const struct finder *f, enum outlook_holder_kind kind)
+{
+    static const char *const KINDS[OUTLOOK_HOLDER_KINDS] = OUTLOOK_HOLDER_NAMES;
+    const struct outlook_holder *h = &server_of(f)->holders[kind];
+
+    if (!h->is_warned) {
+        return;
+    }
+    struct draft *w = &(struct draft){.facts = json_object()};
+
+    put_text(w->facts, "holder_kind", KINDS[kind]);
+    put_text_or_null(w->facts, "holder", h->name);
+    put_u64(w->facts, "age", h->age);
+    if (kind == OUTLOOK_PREPARED) {
+        name_prepared(w, h);
+    } else if (kind == OUTLOOK_SESSION) {
+        name_session(w, h, f->picture->core->config.address);
+    } else if (kind == OUTLOOK_SLOT) {
+        say(w->what, "the replication slot %s", h->name);
+        advise_on_slot(w, h->name, h->is_active);
+    } else {
+        name_standby(w, h, f->picture);
+    }
+    say(w->what, " holds back vacuum by %" PRIu64 " transactions", h->age);
+    if (h->held_s > 0) {
+        say(w->what, ", for at least %s", time_of(h->held_s).text);
+    }
+    finish_of_server(f, w, KINDS[kind]); /* the oldest session changes, and is one finding */
+}
+
+static void
+add_counter(const struct finder *f, const char *noun, const struct outlook_counter *c)
+{
+    if (!c->is_warned) {
+        return;
+    }
+    struct draft *w = &(struct draft){.facts = json_object()};
+
+    put_text_or_null(w->facts, "database", c->database);
+    put_u64(w->facts, "age", c->age);
+    say(w->what,
+        "%" PRIu64 "%% of the %s IDs are used; at wraparound writes stop",
+        c->age * 100 / OUTLOOK_WRAPAROUND_AGE,
+        noun);
+    say(w->to_do,
+        "End whatever holds back vacuum. Then vacuum the oldest database%s",
+        c->database[0] != 0 ? ":" : ".");
+    if (c->database[0] != 0) {
+        say(w->command, "hactl query -d %s -c VACUUM", c->database);
+    }
+    finish_of_server(f, w, NULL);
+}
+
+static void
+add_slot(const struct finder *f, const struct outlook_wal *slot)
+{
+    if (!slot->is_warned) {
+        return;
+    }
+    struct draft *w = &(struct draft){.facts = json_object()};
+
+    put_text(w->facts, "holder", slot->name);
+    put_u64(w->facts, "bytes", slot->bytes);
+    say(w->what, "the replication slot %s keeps %s of WAL", slot->name, size_of(slot->bytes).text);
+    const struct picture_member *standby = member_of_slot(f->picture, slot->waits_for);
+
+    say(w->to_do,
+        server_of(f)->gives_up_slots
+            ? "The slot is given up just before the disk is full. "
+            : "The slot can fill the disk, unless you set hawser.give_up_slots=on. ");
+    if (standby != NULL) {
+        say(w->to_do,
+            "Its consumer waits for the standby %s, which lags: repair or stop that standby.",
+            standby->name);
+    } else {
+        advise_on_slot(w, slot->name, slot->is_active);
+    }
+    finish_of_server(f, w, slot->name);
+}
+
+static void
+say_time_left(struct draft *w, uint64_t seconds)
+{
+    if (seconds != 0) {
+        put_u64(w->facts, "full_in_s", seconds);
+        say(w->what, "; at this rate the disk is full in %s", time_of(seconds).text);
+    }
+}
+
+void
+find_unarchived_wal(const struct finder *f)
+{
+    const struct outlook_server *server = server_of(f);
+
+    if (!server->unarchived.is_warned) {
+        return;
+    }
+    struct draft *w = &(struct draft){.facts = json_object()};
+
+    put_u64(w->facts, "bytes", server->unarchived.bytes);
+    say(w->what,
+        "%s of WAL wait for the archive, the oldest for %s",
+        size_of(server->unarchived.bytes).text,
+        time_of(server->unarchived_s).text);
+    say_time_left(w, server->is_outdated ? 0 : server->archive_left_s);
+    say(w->to_do,
+        "Repair the archive, which then catches up by itself. Delete nothing in pg_wal. "
+        "To see its last success and failure:");
+    say(w->command, "hactl query -c \"TABLE pg_catalog.pg_stat_archiver\"");
+    finish_of_server(f, w, NULL);
+}
+
+static void
+say_bytes(struct draft *w, const struct outlook_disk *disk)
+{
+    const struct outlook_content *content = &disk->content;
+
+    say(w->what,
+        "its %s disk has %s of %s free",
+        disk->room.name,
+        size_of(disk->room.free_bytes).text,
+        size_of(disk->room.total_bytes).text);
+    if (content->is_known) {
+        say(w->what,
+            " (tables %s, WAL %s, temporary files %s, other files %s)",
+            size_of(content->table_bytes).text,
+            size_of(content->wal_bytes).text,
+            size_of(content->temporary_bytes).text,
+            size_of(content->other_bytes).text);
+    }
+    say_time_left(w, disk->full_in_s);
+    say(w->to_do, "Enlarge the disk, or free space on it. Delete nothing in PGDATA by hand.");
+}
+
+static void
+say_inodes(struct draft *w, const struct outlook_disk *disk)
+{
+    put_u64(w->facts, "free_inodes", disk->room.free_inodes);
+    say(w->what,
+        "%sits %s disk has %" PRIu64 " of %" PRIu64 " inodes free, and each new file needs one",
+        disk->lacks_bytes ? "; " : "",
+        disk->room.name,
+        disk->room.free_inodes,
+        disk->room.total_inodes);
+    say(w->to_do,
+        "%sRemove small files outside PGDATA from that disk; `du --inodes -x` finds them.",
+        disk->lacks_bytes ? " " : "");
+}
+
+static void
+add_disk(const struct finder *f, const struct outlook_disk *disk)
+{
+    if (!disk->is_warned) {
+        return;
+    }
+    struct draft *w = &(struct draft){.facts = json_object()};
+
+    put_text(w->facts, "disk", disk->room.name);
+    put_u64(w->facts, "free_bytes", disk->room.free_bytes);
+    if (disk->lacks_bytes) {
+        say_bytes(w, disk);
+    }
+    if (disk->lacks_inodes) {
+        say_inodes(w, disk);
+    }
+    finish(f, w, disk->room.name);
+}
+
+void
+find_xmin_holders(const struct finder *f)
+{
+    for (enum outlook_holder_kind kind = 0; kind < OUTLOOK_HOLDER_KINDS; kind++) {
+        add_holder(f, kind);
+    }
+}
+
+void
+find_old_xids(const struct finder *f)
+{
+    add_counter(f, "transaction", &server_of(f)->xids);
+}
+
+void
+find_old_multixacts(const struct finder *f)
+{
+    add_counter(f, "multixact", &server_of(f)->multixacts);
+}
+
+void
+find_slots_keeping_wal(const struct finder *f)
+{
+    for (size_t i = 0; i < server_of(f)->n_slots; i++) {
+        add_slot(f, &server_of(f)->slots[i]);
+    }
+}
+
+void
+find_filling_disks(const struct finder *f)
+{
+    const struct outlook *outlook = f->picture->view->outlook;
+
+    for (size_t i = 0; outlook != NULL && i < outlook->n_disks; i++) {
+        add_disk(f, &outlook->disks[i]);
+    }
+}
