@@ -17,7 +17,7 @@ secret_for() { echo "${stack}_$1_$(printf %s "$2" | salted_sum)"; }
 # Prints the file of the flag $1, which is named $2.
 read_answer_file() {
     [[ -r $2 && ! -d $2 ]] || die "$1: that is no readable file"
-    head -c 65536 <"$2" | tr -d '\r\0' | sed $'1s/^\xef\xbb\xbf//'
+    head -c 65536 <"$2" | tr -d '\0' | sed $'1s/^\xef\xbb\xbf//; s/\r*$//' | tr '\r' '\n'
 }
 
 ask_for_repository() {

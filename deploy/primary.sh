@@ -70,6 +70,8 @@ tell_drift_of_file() {
     local wanted=${POSTGRES_PRIMARY_NODE:-$PRIMARY_IP}
     [[ -n ${seen[head]:-} && -n $wanted ]] || return 0
     ! contains "$wanted" "${seen[head]}" "${seen[head_name]-${POSTGRES_PRIMARY_NODE:-}}" || return 0
+    # Under HA_FAILOVER=auto, only a file that has changed since its deployment moves the primary.
+    [[ ${seen[declaration.failover]:-} != auto || ${HA_FAILOVER:-} != auto || -z ${seen[deployed.$wanted]:-} ]] || return 0
     echo "Warning: ${set_in[POSTGRES_PRIMARY_NODE]:-${set_in[PRIMARY_IP]:-the environment}}: the primary is" \
         "$wanted there, but ${seen[head]} in the cluster; the next deployment can move the primary"
     echo "  What to do: To keep it where it is, $(edit_to_keep) there, and deploy."

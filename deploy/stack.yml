@@ -173,6 +173,7 @@ services:
       REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
       READER_IPS: ${READER_IPS:-}
       HA_CLUSTER_ID: ${HA_CLUSTER_ID:-}
+      MY_NODE_HOSTNAME: "{{.Node.Hostname}}"
       POSTGRES_USER: ${POSTGRES_USER:-postgres}
       POSTGRES_DB: ${POSTGRES_DB:-}
       PORT_DATABASE: ${PORT_DATABASE:-5432}

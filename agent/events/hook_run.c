@@ -24,6 +24,9 @@ on_line(void *data, const char *line)
     struct hook_run *run = data;
     char text[2 * HOOK_LINE_MAX];
 
+    if (run->on_line != NULL) {
+        run->on_line(run->data, line);
+    }
     if (run->n_lines == 0) {
         (void)snprintf(run->first_line, sizeof run->first_line, "%.*s", HOOK_LINE_MAX - 1, line);
     }

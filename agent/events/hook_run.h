@@ -35,6 +35,7 @@ struct hook_run {
     const char *name; /* in the log; NULL = its output is not logged */
     /* `fault` is NULL after exit status 0, else a few words; it has nothing of the output. */
     void (*done)(void *data, const char *fault);
+    void (*on_line)(void *data, const char *line); /* may be set after hook_run_init() */
     void *data;
 
     struct pg_child *child; /* NULL = it does not run */

@@ -40,7 +40,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         is_refused = "refuses" in self.path and not self.server.is_repaired
         self.send_response(404 if is_refused else 200)
         self.end_headers()
-        if not is_refused:
+        if is_refused:
+            self.wfile.write(f"No hook at {self.path}".encode())
+        else:
             self.server.requests.append({"path": self.path, "body": body, "method": self.command,
                                          "headers": self.headers, "from": self.client_address[0]})
 

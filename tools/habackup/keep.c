@@ -344,15 +344,22 @@ summary_of(const struct keeping *k, const char *obstacle)
     if (f->next_timeline != 0 && f->timeline < newest) {
         pg_segment_name(f->next_timeline, f->lsn, f->segment_bytes, successor);
     }
+    /* A server that was started by hand may have acknowledged anything after that start. */
+    const bool is_of_failover =
+        f->timeline < f->next_timeline && !k->has_gaps &&
+        (k->commits.restart_lsn == 0 || k->commits.restart_lsn > k->commits.last_lsn);
+
     /* clang-format off */
-    return json_pack("{s:s, s:I, s:s, s:s, s:I, s:b, s:s, s:s, s:I, s:I, s:b, s:s?, s:s, s:b, s:s?}",
+    return json_pack("{s:s, s:I, s:s, s:s, s:I, s:b, s:s, s:s, s:I, s:I, s:b, s:s?, s:s, s:b, s:s?,"
+                     " s:b}",
                      "id", k->id, "timeline", (json_int_t)f->timeline, "fork_lsn", fork,
                      "last_lsn", last, "commits", (json_int_t)k->commits.n, "has_gaps", k->has_gaps,
                      "first_time", k->commits.first_time, "last_time", k->commits.last_time,
                      "wal_bytes", (json_int_t)k->wal_bytes, "data_bytes", (json_int_t)k->data_bytes,
                      "is_saved", obstacle == NULL, "obstacle", obstacle,
                      "archive_after", successor, "is_archived", false,
-                     "why_no_data", k->why_no_data.code == HA_OK ? NULL : k->why_no_data.text);
+                     "why_no_data", k->why_no_data.code == HA_OK ? NULL : k->why_no_data.text,
+                     "is_of_failover", is_of_failover);
     /* clang-format on */
 }
 

@@ -50,6 +50,14 @@ changing(const json_t *status)
     return format("%s%s", lacking(declared, members), lacking(members, declared));
 }
 
+/* A member that the cluster knows as the primary of a file. A file names it in either way. */
+static void
+tell_deployed(const json_t *member)
+{
+    TELL("seen deployed.%s=1", picture_text(member, "address"));
+    TELL("seen deployed.%s=1", picture_text(member, "name"));
+}
+
 static void
 tell_loss(const json_t *status)
 {
@@ -161,6 +169,10 @@ pick(const json_t *status)
     json_array_foreach(members, i, item)
     {
         TELL("seen address.%s=%s", picture_text(item, "name"), picture_text(item, "address"));
+        if (strcmp(picture_text(item, "address"), picture_text(status, "declaration.primary")) ==
+            0) {
+            tell_deployed(item);
+        }
         if (picture_bool(item, "is_fresh")) {
             TELL("seen answers.%s=1", picture_text(item, "address"));
         }
@@ -170,6 +182,9 @@ pick(const json_t *status)
     }
     json_array_foreach(json_object_get(status, "drift"), i, item)
     {
+        if (picture_bool(item, "is_undeployed")) {
+            tell_deployed(item);
+        }
         if (picture_int(item, "rule") == RULE_RESTORE_IGNORED || older_says_restore_ignored(item)) {
             TELL("seen is_restore_ignored=1");
         }

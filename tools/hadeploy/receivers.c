@@ -12,17 +12,28 @@
 #include "tools/hadeploy/hadeploy.h"
 
 #define TIMEOUT_MS 10000
-#define ANSWER_MAX 64
 
-/* `line` gets what curl prints, or "". */
 static void
-run_curl(const char *curl, const char *request, char line[ANSWER_MAX])
+read_reply(int output, struct reply *reply)
+{
+    FILE *from = fdopen(dup(output), "r");
+    char line[REPLY_TEXT_MAX];
+
+    REQUIRE(from != NULL && fseek(from, 0, SEEK_SET) == 0, "there is memory");
+    while (fgets(line, sizeof line, from) != NULL) {
+        line[strcspn(line, "\r\n")] = '\0';
+        reply_take_line(reply, line);
+    }
+    (void)fclose(from);
+}
+
+static void
+run_curl(const char *curl, const char *request, struct reply *reply)
 {
     const char *const argv[] = {"curl", "--disable", "--config", "-", NULL};
     const int input = memfd_create("request", MFD_CLOEXEC);
     const int output = memfd_create("answer", MFD_CLOEXEC);
     posix_spawn_file_actions_t actions;
-    ssize_t len = 0;
     pid_t pid;
 
     REQUIRE(input >= 0 && output >= 0 && posix_spawn_file_actions_init(&actions) == 0 &&
@@ -33,9 +44,8 @@ run_curl(const char *curl, const char *request, char line[ANSWER_MAX])
     /* posix_spawn() does not change its arguments; their type is historical. */
     if (posix_spawn(&pid, curl, &actions, NULL, (char *const *)(uintptr_t)argv, environ) == 0 &&
         waitpid(pid, NULL, 0) == pid) {
-        len = pread(output, line, ANSWER_MAX - 1, 0);
+        read_reply(output, reply);
     }
-    line[len > 0 ? len : 0] = '\0';
     (void)posix_spawn_file_actions_destroy(&actions);
     (void)close(input);
     (void)close(output);
@@ -54,6 +64,10 @@ try_receivers(const char *urls)
         (void)fprintf(stderr, "hawser: --notify: %s\n", err.text);
         return false;
     }
+    if (all.n == 0) {
+        (void)fputs("hawser: --notify: each line is empty or a comment\n", stderr);
+        return false;
+    }
     /* clang-format off */
     const json_t *news = json_pack("{s:b, s:s, s:s, s:s, s:s}", "is_test", true, "test", "init",
         "cluster", get("STACK"), "node", "deploy/hawser init", "now", "Nothing is deployed yet.");
@@ -64,12 +78,12 @@ try_receivers(const char *urls)
         const struct request_context context = {.signer = &signer,
                                                 .id = format("init-%lld", (long long)now_s),
                                                 .now_s = (uint64_t)now_s,
-                                                .timeout_ms = TIMEOUT_MS};
-        char line[ANSWER_MAX];
-        char fault[REQUEST_FAULT_MAX];
+                                                .timeout_ms = TIMEOUT_MS * request_patience(r)};
+        struct reply reply = {.receiver = r};
+        char fault[REPLY_FAULT_MAX];
 
-        run_curl(signer.curl, request_make(r, news, &context), line);
-        if (request_has_succeeded(line, fault)) {
+        run_curl(signer.curl, request_make(r, news, &context), &reply);
+        if (reply_is_good(&reply, fault)) {
             (void)printf("hawser: %s has taken a test message\n", r->name);
         } else {
             (void)fprintf(stderr, "hawser: --notify: %s: %s\n", r->name, fault);

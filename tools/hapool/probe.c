@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -35,12 +36,17 @@ hang_up(struct probe *p)
 static void
 tell(struct probe *p, const struct probe_place *place, unsigned sessions_full, bool has_left)
 {
+    const char *node = getenv("MY_NODE_HOSTNAME"); /* a container's own name tells nobody much */
     char host[64] = "";
 
     if (p->call != NULL) {
         call_end(p->call);
     }
-    (void)gethostname(host, sizeof host - 1);
+    if (node != NULL && node[0] != 0) {
+        (void)text_copy(host, sizeof host, node);
+    } else {
+        (void)gethostname(host, sizeof host - 1);
+    }
     text_make_printable(host);
     /* clang-format off */
     p->call = hapool_agents_tell(place->agents, json_pack("{s:s,s:s,s:s,s:I,s:i,s:b}",

@@ -12,7 +12,7 @@
 #include "base/err.h"
 
 struct api_board {
-    json_t *since;   /* by a finding's id: Unix time in ms */
+    json_t *before;  /* the findings of the last round */
     json_t *reports; /* by address: that agent's last report, with "heard_ms" and "ahead_ms" */
     json_t *mutes;   /* by code: {"until_ms", "set_ms"} */
     /* Of this agent: [{"name", "is_heartbeat", "problem", "test"}]. */

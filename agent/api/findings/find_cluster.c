@@ -95,6 +95,24 @@ name_at(const struct picture *p, const char *address)
     return m != NULL ? m->name : address;
 }
 
+/* The reign that the newest one has replaced in a recent failover; or NULL. */
+static const struct reign_row *
+failed_reign(const struct picture *p)
+{
+    const struct state *s = &p->core->state;
+    const struct reign_row *row = state_reign(s, s->opened_reign);
+    const struct reign_row *before = NULL;
+
+    for (const struct reign_row *r = s->history; row != NULL && r < row; r++) {
+        before = r->timeline != 0 ? r : before;
+    }
+    return before == NULL || reign_cause_of(row) == REIGN_CAUSE_PLANNED ||
+                   strcmp(before->holder_address, row->holder_address) == 0 ||
+                   p->wall_ms > row->wall_ms + FAILOVER_SHOWN_MS
+               ? NULL
+               : before;
+}
+
 /* The only trace of a failover that went well, once the former primary is back. */
 void
 find_failover(const struct finder *f)
@@ -102,15 +120,10 @@ find_failover(const struct finder *f)
     const struct picture *p = f->picture;
     const struct state *s = &p->core->state;
     const struct reign_row *row = state_reign(s, s->opened_reign);
-    const struct reign_row *before = NULL;
+    const struct reign_row *before = failed_reign(p);
     char item[24];
 
-    for (const struct reign_row *r = s->history; row != NULL && r < row; r++) {
-        before = r->timeline != 0 ? r : before;
-    }
-    if (before == NULL || reign_cause_of(row) == REIGN_CAUSE_PLANNED ||
-        strcmp(before->holder_address, row->holder_address) == 0 ||
-        p->wall_ms > row->wall_ms + FAILOVER_SHOWN_MS) {
+    if (before == NULL) {
         return;
     }
     json_t *finding =
@@ -123,7 +136,9 @@ find_failover(const struct finder *f)
 
     if (row->consent == CONSENT_NONE && s->sync_count > 0 && reign_left_bytes(row) == 0) {
         put_text(finding, "risk", "At risk: no commit that waited for a standby");
+        put_bool(finding, "is_lossless", true);
     }
+    finding_blame(finding, before->holder_address);
     finding_advise(finding, "Find out why the former primary was lost.", "hactl events");
     (void)snprintf(item, sizeof item, "%llu", (unsigned long long)row->reign);
     finding_set_item(finding, item);
@@ -132,16 +147,22 @@ find_failover(const struct finder *f)
 void
 find_lost_members(const struct finder *f)
 {
+    const struct picture_member *head = head_of(f->picture);
+    const struct reign_row *failed = head == NULL ? NULL : failed_reign(f->picture);
+
     EACH_MEMBER(m, f->picture)
     {
         if (m->is_fresh || m->is_unwatched || f->picture->core->state.cluster_id == 0) {
             continue;
         }
+        const bool is_replaced = failed != NULL && strcmp(failed->holder_address, m->address) == 0;
         const char *words = api_last_words(f->picture, m->address);
         json_t *finding = finding_add(f,
                                       m->address,
-                                      "%s does not answer%s%s",
+                                      "%s does not answer%s%s%s%s",
                                       m->name,
+                                      is_replaced ? ", so the primary has moved to " : "",
+                                      is_replaced ? head->name : "",
                                       words[0] != 0 ? "; its agent has ended: " : "",
                                       words);
 
@@ -150,6 +171,23 @@ find_lost_members(const struct finder *f)
             finding_set_planned(finding, REBOOT_S);
         }
     }
+}
+
+const char *
+find_missing_voter(const struct picture *p, bool needs_database)
+{
+    const char *idle = NULL;
+
+    EACH_MEMBER(m, p)
+    {
+        const bool is_standby = m->kind == MEMBER_DATABASE && m != head_of(p);
+
+        if (!m->is_fresh && (is_standby || (m->kind == MEMBER_WITNESS && !needs_database))) {
+            return m->address;
+        }
+        idle = is_standby && !m->status.pg.is_streaming ? m->address : idle;
+    }
+    return idle;
 }
 
 static bool
@@ -163,9 +201,10 @@ find_not_ready(const struct finder *f)
 {
     if (head_of(f->picture) != NULL && !f->readiness->is_ready &&
         can_ever_fail_over(f->picture->core)) {
-        finding_advise(finding_add(f, NULL, "NOT READY for a failover: %s", f->readiness->text),
-                       "Remove what that line names.",
-                       "hactl explain");
+        json_t *finding = finding_add(f, NULL, "NOT READY for a failover: %s", f->readiness->text);
+
+        finding_advise(finding, "Remove what that line names.", "hactl explain");
+        finding_blame(finding, find_missing_voter(f->picture, false));
     }
 }
 
@@ -194,9 +233,12 @@ void
 find_no_election(const struct finder *f)
 {
     if (head_of(f->picture) != NULL && f->picture->core->raft.leader == 0) {
-        finding_advise(finding_add(f, NULL, "No agent can choose another primary now"),
+        json_t *finding = finding_add(f, NULL, "No agent can choose another primary now");
+
+        finding_advise(finding,
                        "Start the members that are missing, and check the network between them.",
                        NULL);
+        finding_blame(finding, find_missing_voter(f->picture, false));
     }
 }
 
@@ -299,14 +341,17 @@ find_unprotected_commits(const struct finder *f)
                        "Add a standby; the mode returns by itself when that has caught up.",
                        NULL);
     } else if (rule != RULE_NONE) {
-        finding_advise(
-            finding_add(f, m->address, "%s: %s", m->name, rule_text(rule)), rule_to_do(rule), NULL);
+        json_t *finding = finding_add(f, m->address, "%s: %s", m->name, rule_text(rule));
+
+        finding_advise(finding, rule_to_do(rule), NULL);
+        finding_blame(finding,
+                      phase == SYNC_PHASE_ALONE ? find_missing_voter(f->picture, true) : NULL);
     } else if (phase == SYNC_PHASE_LESS) {
-        finding_advise(finding_add(f,
-                                   m->address,
-                                   "Commits wait for fewer standbys than HA_SYNC_COUNT asks for"),
-                       "Bring a standby back.",
-                       NULL);
+        json_t *finding = finding_add(
+            f, m->address, "Commits wait for fewer standbys than HA_SYNC_COUNT asks for");
+
+        finding_advise(finding, "Bring a standby back.", NULL);
+        finding_blame(finding, find_missing_voter(f->picture, true));
     }
 }
 

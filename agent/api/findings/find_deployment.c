@@ -143,15 +143,19 @@ warn_of_undeployed_move(const struct finder *f, const struct picture_member *m)
             : "To keep the primary where it is, set PRIMARY_IP on all machines, and type: "
               "hactl declare %s",
         p->leader->address);
-    json_t *finding = finding_warn(
-        f,
-        m->address,
-        RULE_NONE,
-        "it was deployed as the primary, and %s was declared since; the next deployment can move "
-        "the primary back",
-        s->declaration.primary);
+    const bool stays = s->declaration.failover == FAILOVER_AUTO;
+    json_t *finding = finding_warn(f,
+                                   m->address,
+                                   RULE_NONE,
+                                   "it was deployed as the primary, and %s was declared since; %s",
+                                   s->declaration.primary,
+                                   stays ? "an unchanged deployment moves nothing"
+                                         : "the next deployment can move the primary back");
 
     finding_advise(finding, to_do, NULL);
+    if (stays) {
+        finding_set_note(finding, "nothing");
+    }
 }
 
 void
@@ -212,6 +216,7 @@ find_due_switchover(const struct finder *f)
                                   p->leader->address);
 
     finding_advise(finding, "If this lasts, see what the switchover waits for:", "hactl explain");
+    finding_blame(finding, s->declaration.primary);
 }
 
 void

@@ -4,6 +4,7 @@
  * earlier releases, and those that have never started.
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/api/api_json.h"
@@ -13,6 +14,7 @@
 
 #define CANARY_DOUBT_MS 7000
 #define PCP_PATIENCE_MS 10000 /* after a primary has opened */
+#define TOGETHER_MS 8000 /* between the last words of a gateway and a member that died at once */
 #define WHY_MAX 1200
 #define DOUBT_TO_DO                                                                                \
     "This ends by itself, or becomes `Writes fail` with a cause. If it recurs, look at the load "  \
@@ -205,6 +207,47 @@ find_unconfirmed_writes(const struct finder *f)
     }
 }
 
+/* The address of the silent member with which that gateway has vanished; or NULL. Of a gateway that
+ * does not name a member's machine, only the moment tells. */
+static const char *
+lost_with(const struct picture *p, const struct gateway_entry *g)
+{
+    const char *address = NULL;
+
+    if (!gateway_roll_has_vanished(g, p->now)) {
+        return NULL;
+    }
+    EACH_MEMBER(m, p)
+    {
+        const bool is_silent = !m->is_fresh && !m->is_unwatched;
+
+        if (strcmp(m->name, g->host) == 0) {
+            return is_silent ? m->address : NULL;
+        }
+        if (is_silent && m->is_known &&
+            llabs(mono_sub(p->now, g->heard_at) - m->age_ms) <= TOGETHER_MS) {
+            address = m->address;
+        }
+    }
+    return address;
+}
+
+/* PCP knows addresses and the roll knows names, so a Pgpool-II that is silent on PCP is taken for
+ * one that has vanished from the roll. */
+static const char *
+machine_of(const struct finder *f, const struct gateway_view *view)
+{
+    const struct gateway_roll *roll = roll_of(f);
+
+    for (const struct gateway_entry *g = roll->at; g < roll->at + roll->n; g++) {
+        if (view->rc != HA_OK && view->rc != HA_EAUTH && g->kind == GATEWAY_KIND_PGPOOL &&
+            gateway_roll_has_vanished(g, f->picture->now)) {
+            return lost_with(f->picture, g);
+        }
+    }
+    return view->address;
+}
+
 void
 find_lost_gateways(const struct finder *f)
 {
@@ -223,6 +266,7 @@ find_lost_gateways(const struct finder *f)
                                           gateway_roll_why(g, now));
 
             advise_on_gateways(finding, gateway_roll_has_vanished(g, now));
+            finding_blame(finding, lost_with(f->picture, g));
             put_text(finding, "subject", g->host);
             finding_set_item(finding, g->name);
         }
@@ -249,9 +293,26 @@ find_wrong_gateways(const struct finder *f)
 
         if (g->rule != RULE_NONE && !gateway_is_right(g) && serving_since(f).ms != 0) {
             (void)snprintf(what, sizeof what, ": %s", g->why);
-            finding_advise(add_about(f, g, what), rule_to_do(g->rule), "hactl gateway");
+            json_t *finding = add_about(f, g, what);
+
+            finding_advise(finding, rule_to_do(g->rule), "hactl gateway");
+            finding_blame(finding, machine_of(f, g));
         }
     }
+}
+
+/* A gateway that still probes has only itself to blame. */
+static const char *
+machine_of_run(const struct finder *f, const char *name)
+{
+    const struct gateway_roll *roll = roll_of(f);
+
+    for (const struct gateway_entry *g = roll->at; g < roll->at + roll->n; g++) {
+        if (strcmp(g->name, name) == 0 && gateway_roll_has_vanished(g, f->picture->now)) {
+            return lost_with(f->picture, g);
+        }
+    }
+    return name;
 }
 
 void
@@ -266,6 +327,7 @@ find_silent_gateways(const struct finder *f)
 
             finding_advise(finding, rule_to_do(RULE_GATEWAY_IS_SILENT), NULL);
             finding_set_item(finding, hold->poolers[i].name);
+            finding_blame(finding, machine_of_run(f, hold->poolers[i].name));
         }
     }
 }
@@ -277,14 +339,15 @@ find_one_gateway(const struct finder *f)
     const struct core *core = f->picture->core;
 
     if (count_serving_by_pcp(core) == 1 && f->picture->n > 1) {
-        finding_advise(
+        json_t *finding =
             finding_add(f,
                         NULL,
                         "Only one Pgpool-II serves, and its clients depend on its node: %s",
                         core->gateways.n > 1 ? "hactl gateway says why"
-                                             : "start another one, or raise PGPOOL_REPLICAS"),
-            NULL,
-            "hactl gateway");
+                                             : "start another one, or raise PGPOOL_REPLICAS");
+
+        finding_advise(finding, NULL, "hactl gateway");
+        finding_blame(finding, find_missing_voter(f->picture, false));
     }
 }
 

@@ -38,7 +38,7 @@ add_notice(const struct finder *f, const struct picture_member *m)
         finding_add(f, m->address, "%s: %s (rule %u)", m->name, m->status.why, m->status.rule);
 
     finding_set_rule(finding, m->status.rule);
-    put_text(finding, "label", "Warning");
+    finding_set_label(finding);
     return finding;
 }
 

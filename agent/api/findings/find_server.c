@@ -7,6 +7,7 @@
 #include "agent/core/lease/short_lease.h"
 #include "agent/core/replication/sound.h"
 #include "agent/core/view/damage.h"
+#include "base/level.h"
 
 #define WORDS_MAX 200
 
@@ -234,24 +235,53 @@ find_lost_slots(const struct finder *f)
     }
 }
 
+/* An appointment needs no consent only if it keeps each acknowledged commit. A force or an accept
+ * leaves a row without a holder, and another site's history replaces ours without any row. */
+static bool
+were_unacknowledged(const struct state *s, const struct pg_diverged_facts *d)
+{
+    const struct reign_row *row = state_timeline(s, d->first_timeline);
+
+    if (row == NULL || s->level < LEVEL_CONSENT || s->site.changes != 0 || state_is_following(s)) {
+        return false;
+    }
+    while (++row < s->history + s->n_history && row->consent == CONSENT_NONE && row->holder != 0) {
+        if (row->timeline > d->last_timeline) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* What a silent member has kept is still there, so its last status counts. */
 void
 find_diverged(const struct finder *f)
 {
+    const struct state *s = &f->picture->core->state;
+
     EACH_MEMBER(m, f->picture)
     {
         const struct pg_diverged_facts *d = &m->status.pg.diverged;
         const uint16_t rule = d->n_unsaved > 0 ? RULE_DIVERGED_UNSAVED : RULE_DIVERGED_KEPT;
 
-        if (f->picture->core->state.cluster_id != 0 && m->is_known && d->n_cases > 0) {
-            (void)finding_warn(f,
-                               m->address,
-                               rule,
-                               "it %s %llu %s not in the cluster's history (rule %u)",
-                               d->n_unsaved > 0 ? "cannot save all of" : "keeps",
-                               (unsigned long long)d->n_commits,
-                               d->n_commits == 1 ? "commit that is" : "commits that are",
-                               (unsigned)rule);
+        if (s->cluster_id == 0 || !m->is_known || d->n_cases == 0) {
+            continue;
+        }
+        const bool is_harmless = were_unacknowledged(s, d);
+        json_t *finding = finding_warn(
+            f,
+            m->address,
+            rule,
+            "it %s %llu %s not in the cluster's history (rule %u); %s",
+            d->n_unsaved > 0 ? "cannot save all of" : "keeps",
+            (unsigned long long)d->n_commits,
+            d->n_commits == 1 ? "commit that is" : "commits that are",
+            (unsigned)rule,
+            is_harmless ? "no client was told of any, unless it had lowered synchronous_commit"
+                        : "whether a client was told of any is not known");
+
+        if (is_harmless && d->n_unsaved == 0) {
+            finding_set_note(finding, "no commit that waited for a standby");
         }
     }
 }

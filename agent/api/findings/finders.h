@@ -16,6 +16,9 @@
 /* The member answers as part of a founded cluster, so its status can be held against the state. */
 bool find_is_comparable(const struct picture *p, const struct picture_member *m);
 
+/* The address of a voter that does not answer, else of a standby that does not stream; or NULL. */
+const char *find_missing_voter(const struct picture *p, bool needs_database);
+
 /* True if a finding has the rule that this member acts by. */
 bool find_has_rule_of(const struct finder *f, const struct picture_member *m);
 

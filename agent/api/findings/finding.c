@@ -41,7 +41,11 @@ finding_add(const struct finder *f, const char *address, const char *fmt, ...)
     char text[TEXT_MAX];
     va_list args;
 
-    (void)snprintf(text, sizeof text, "%s/%s", kind->code, address == NULL ? "" : address);
+    (void)snprintf(text,
+                   sizeof text,
+                   "%s/%s",
+                   kind->code,
+                   address == NULL || kind->measured_within_s != 0 ? "" : address);
     put_text(o, "id", text);
     put_text(o, "code", kind->code);
     put_text(o, "severity", severity_name(kind->severity));
@@ -92,7 +96,7 @@ finding_warn(const struct finder *f, const char *address, uint16_t rule, const c
     (void)json_object_set_new(finding, "facts", facts);
     finding_advise(finding, "Nothing: it ends by itself.", NULL);
     finding_set_rule(finding, rule);
-    put_text(finding, "label", "Warning");
+    finding_set_label(finding);
     return finding;
 }
 
@@ -146,6 +150,42 @@ finding_set_planned(json_t *finding, int tell_after_s)
 {
     put_bool(finding, "is_planned", true);
     put_int(finding, "tell_after_s", tell_after_s);
+}
+
+void
+finding_set_note(json_t *finding, const char *risk)
+{
+    put_text(finding, "severity", severity_name(SEVERITY_NOTE));
+    (void)json_object_set_new(finding, "risk", json_sprintf("At risk: %s", risk));
+    (void)json_object_del(finding, "tell_after_s");
+    finding_set_label(finding);
+}
+
+enum finding_severity
+finding_severity_of(const json_t *finding)
+{
+    for (enum finding_severity severity = 0; severity <= SEVERITY_CRITICAL; severity++) {
+        if (strcmp(get_text(finding, "severity"), severity_name(severity)) == 0) {
+            return severity;
+        }
+    }
+    return SEVERITY_WARNING;
+}
+
+void
+finding_blame(json_t *finding, const char *address)
+{
+    if (address != NULL) {
+        put_text(finding, "blames", address);
+    }
+}
+
+void
+finding_set_label(json_t *finding)
+{
+    static const char *const LABELS[] = {"Note", "Warning", "Problem", "Critical"};
+
+    put_text(finding, "label", LABELS[finding_severity_of(finding)]);
 }
 
 void

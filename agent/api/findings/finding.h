@@ -51,6 +51,19 @@ void finding_set_item(json_t *finding, const char *item);
 /* The finding is a part of planned work, so it is told only if it outlasts that time. */
 void finding_set_planned(json_t *finding, int tell_after_s);
 
+/* Nothing has to be done in this case, so the finding is a note, and nobody is told. */
+void finding_set_note(json_t *finding, const char *risk);
+
+/* A severity of a later version counts as a warning. */
+enum finding_severity finding_severity_of(const json_t *finding);
+
+/* The finding's cause is to be looked for at that address, and not at the finding's own. NULL
+ * changes nothing. */
+void finding_blame(json_t *finding, const char *address);
+
+/* The status begins the finding's line with its severity. */
+void finding_set_label(json_t *finding);
+
 /* Only this agent can know it. */
 void finding_set_own(const struct finder *f, json_t *finding);
 

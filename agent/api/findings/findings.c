@@ -5,6 +5,7 @@
 #include "agent/api/api_json.h"
 #include "agent/api/backup/backup_pages.h"
 #include "agent/api/findings/board.h"
+#include "agent/api/findings/causes.h"
 #include "agent/api/findings/finders.h"
 #include "base/text.h"
 
@@ -89,6 +90,7 @@ take_from_live(const struct picture *p, const struct picture_member *m, json_t *
     if (get_int(known, "since_ms") == 0 || get_int(said, "since_ms") < get_int(known, "since_ms")) {
         put_int(known, "since_ms", get_int(said, "since_ms"));
     }
+    causes_recall(known, said, (int64_t)p->wall_ms);
     /* Only Raft's leader knows every reason why nobody is appointed. */
     if (is_raft_leader && kind != NULL && kind->problem == PROBLEM_NO_PRIMARY) {
         (void)json_object_del(known, "command");
@@ -107,7 +109,8 @@ take_from_silent(const struct picture_member *m, const json_t *report, json_t *s
         json_object_get(said, "tell_after_s") != NULL &&
         heard_ms - get_int(said, "since_ms") >= get_int(said, "tell_after_s") * 1000;
 
-    if (kind != NULL && kind->stops_writes == NULL && !kind->doubts_writes && has_lasted &&
+    if (kind != NULL && kind->stops_writes == NULL && !kind->doubts_writes &&
+        kind->measured_within_s == 0 && has_lasted &&
         strcmp(get_text(said, "address"), m->address) == 0 &&
         finding_with_id(list, get_text(said, "id")) == NULL) {
         json_t *kept = json_copy(said);
@@ -136,14 +139,75 @@ take_reports(const struct picture *p, const struct api_board *board, json_t *lis
     }
 }
 
+/* ---- a change of the primary ---- */
+
+/* A primary that is leaving acts by the rules of that, and no longer by those of its troubles. */
+static bool
+is_primary_settled(const struct picture *p)
+{
+    return p->leader != NULL && !p->leader->status.is_closed && !p->leader->status.is_stopping &&
+           p->core->state.handover == 0;
+}
+
+bool
+findings_is_unmeasured(const struct picture *p, const json_t *finding)
+{
+    const struct finding_kind *kind = findings_kind(get_text(finding, "code"));
+    const struct mono since = findings_gateway_primary(p).since;
+
+    return kind != NULL && kind->measured_within_s != 0 && p->standby_leader == NULL &&
+           (!is_primary_settled(p) || mono_sub(p->now, since) / 1000 < kind->measured_within_s);
+}
+
+/* What the serving primary has found itself, and finds no more, is over. */
+static void
+carry_over(const struct picture *p, const json_t *known, json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(known); i++) {
+        json_t *old = json_array_get(known, i);
+        const bool is_carried = json_object_get(old, "last_known") != NULL;
+        const bool is_over = !is_carried && is_primary_settled(p) &&
+                             strcmp(get_text(old, "address"), p->leader->address) == 0;
+        char text[2 * HA_NAME_MAX];
+
+        (void)snprintf(text, sizeof text, "%s/", get_text(old, "code"));
+        if (is_over || !findings_is_unmeasured(p, old) || finding_with_id(list, text) != NULL) {
+            continue;
+        }
+        json_t *kept = json_copy(old);
+
+        put_text(kept, "id", text); /* release 0.4.0 has the member in it */
+        if (!is_carried) {
+            picture_time(p->wall_ms, text);
+            put_text(kept, "last_known", text);
+        }
+        (void)json_object_del(kept, "reporter");
+        (void)json_array_append_new(list, kept);
+    }
+}
+
+/* An agent that has restarted with the change knows the findings only from the others. */
+static void
+take_from_former_primary(const struct picture *p, const struct api_board *board, json_t *list)
+{
+    carry_over(p, board->before, list);
+    EACH_MEMBER(m, p)
+    {
+        if (m->is_fresh && !m->is_self) {
+            carry_over(
+                p, json_object_get(json_object_get(board->reports, m->address), "findings"), list);
+        }
+    }
+}
+
 /* ---- the whole list ---- */
 
 static void
 complete(const struct picture *p, const struct api_board *board, json_t *finding)
 {
     const int64_t now_ms = (int64_t)p->wall_ms;
-    const int64_t times_ms[] = {get_int(finding, "since_ms"),
-                                get_int(board->since, get_text(finding, "id"))};
+    const json_t *before = finding_with_id(board->before, get_text(finding, "id"));
+    const int64_t times_ms[] = {get_int(finding, "since_ms"), get_int(before, "since_ms")};
     const int64_t until_ms =
         get_int(json_object_get(board->mutes, get_text(finding, "code")), "until_ms");
     int64_t since_ms = now_ms;
@@ -155,6 +219,8 @@ complete(const struct picture *p, const struct api_board *board, json_t *finding
     picture_time((uint64_t)since_ms, when);
     put_text(finding, "since", when);
     put_int(finding, "since_ms", since_ms);
+    causes_recall(finding, finding, now_ms); /* a copy from a report */
+    causes_recall(finding, before, now_ms);
     (void)json_object_del(finding, "facts");
     (void)json_object_del(finding, "muted_until");
     if (until_ms > now_ms) {
@@ -169,9 +235,10 @@ static size_t
 rank_of(const json_t *finding)
 {
     const struct finding_kind *kind = findings_kind(get_text(finding, "code"));
-    const size_t group = kind == NULL                 ? 1 + SEVERITY_CRITICAL - SEVERITY_WARNING
-                         : kind->stops_writes != NULL ? 0
-                                                      : 1 + SEVERITY_CRITICAL - kind->severity;
+    const size_t group = kind == NULL ? 1 + SEVERITY_CRITICAL - SEVERITY_WARNING
+                         : kind->stops_writes != NULL
+                             ? 0
+                             : 1 + SEVERITY_CRITICAL - finding_severity_of(finding);
 
     return group * (N_FINDING_KINDS + 1) +
            (kind == NULL ? N_FINDING_KINDS : (size_t)(kind - FINDING_KINDS));
@@ -204,11 +271,13 @@ findings_json(const struct picture *p)
     json_t *sorted = json_array();
 
     take_reports(p, board, list);
+    take_from_former_primary(p, board, list);
     for (size_t i = 0; i < json_array_size(list); i++) {
         complete(p, board, json_array_get(list, i));
         insert_in_order(sorted, json_array_get(list, i));
     }
     json_decref(list);
+    causes_mark(sorted);
     return sorted;
 }
 
@@ -226,7 +295,8 @@ findings_to_report(const struct picture *p, const json_t *findings)
             json_object_get(finding, "last_known") != NULL ||
             (reporter[0] != 0 && strcmp(reporter, p->core->config.address) != 0);
 
-        if (!is_hearsay || (p->core->raft.is_ready && m != NULL && m->kind == MEMBER_READER)) {
+        if (!is_hearsay || findings_is_unmeasured(p, finding) ||
+            (p->core->raft.is_ready && m != NULL && m->kind == MEMBER_READER)) {
             (void)json_array_append(list, finding);
         }
     }

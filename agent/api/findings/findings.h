@@ -22,6 +22,9 @@ json_t *findings_json(const struct picture *p);
 /* Those of that list that go into this agent's report. */
 json_t *findings_to_report(const struct picture *p, const json_t *findings);
 
+/* The finding is about the primary, and none has served for long enough to tell its end. */
+bool findings_is_unmeasured(const struct picture *p, const json_t *finding);
+
 /* The board's, brought up to the moment of the picture. */
 struct gateway_primary findings_gateway_primary(const struct picture *p);
 

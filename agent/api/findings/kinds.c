@@ -8,6 +8,7 @@
 #define NEVER FINDING_NEVER
 #define RULE_LIST(...) ((const uint16_t[]){__VA_ARGS__, RULE_NONE})
 #define RULES(...) .rules = RULE_LIST(__VA_ARGS__)
+#define CAUSES(...) .causes = ((const char *const[]){__VA_ARGS__, NULL})
 #define NOTICES(...) .notices = RULE_LIST(__VA_ARGS__)
 #define EXPLAINS(...) .explains = RULE_LIST(__VA_ARGS__)
 #define FINDING(code_, severity_, after_, topic_, entry_, function_, ...)                          \

@@ -25,6 +25,12 @@ struct finding_kind {
     const uint16_t *rules;
     const uint16_t *notices;
     const uint16_t *explains;
+    const char *const *causes; /* NULL, or ends with NULL */
+    bool adds_risk;            /* to that of the cause that hides it */
+    bool adds_text;            /* the same, where it knows more of the reason than its cause does */
+    /* Not 0: the finding is about whichever member is the primary, and a new primary may need so
+     * long to find it again. Until then the finding stays. */
+    int measured_within_s;
     enum advice_problem problem; /* for find_outage() */
     const char *stops_writes;    /* the verdict's title while the finding holds; or NULL */
     bool doubts_writes;

@@ -35,7 +35,7 @@ weigh(const json_t *findings)
     for (size_t i = json_array_size(findings); i > 0; i--) {
         const json_t *finding = json_array_get(findings, i - 1);
         const struct finding_kind *kind = findings_kind(get_text(finding, "code"));
-        const enum finding_severity severity = kind != NULL ? kind->severity : SEVERITY_WARNING;
+        const enum finding_severity severity = finding_severity_of(finding);
 
         w.stop = kind != NULL && kind->stops_writes != NULL ? finding : w.stop;
         w.doubt = kind != NULL && kind->doubts_writes ? finding : w.doubt;
@@ -177,6 +177,8 @@ say_backup(json_t *o, const struct picture *p)
 
     if (record.repository == 0) {
         say(o, "backup", "none, because HA_BACKUP is not set");
+    } else if (drilled_s == 0 && backup_topic_of(record.job.kind) == TOPIC_DRILL) {
+        say(o, "backup", "none yet; a drill is under way");
     } else if (drilled_s == 0) {
         say(o, "backup", "none yet; type: hactl backups drill");
     } else if (hours < 1) {

@@ -138,6 +138,9 @@ struct pg_diverged_facts {
     uint32_t n_cases;
     uint32_t n_unsaved; /* of those: there was no room */
     uint64_t n_commits;
+    /* Each case is the end of one of these timelines, as a failover has left it; 0 = not known. */
+    uint32_t first_timeline;
+    uint32_t last_timeline;
     /* Not sent: the last case that this run of the agent has found; "" = none. */
     char newest[16];
     uint64_t newest_commits;

@@ -2,7 +2,8 @@
 
 #include <string.h>
 
-#define JOIN_MS 5000 /* a finding of this age goes along with one that is due */
+#define JOIN_MS 5000  /* a finding of this age goes along with one that is due */
+#define PATIENT_S 600 /* unless it may wait so long: most of those end by themselves */
 #define DAY_MS 86400000
 /* Ends come one after another, and a finding may return. So ends wait for a calm. */
 #define CALM_MS 15000
@@ -39,6 +40,21 @@ is_among(const json_t *findings, const char *id)
     return false;
 }
 
+static bool
+is_hidden(const struct ledger_look *look, const json_t *finding)
+{
+    return !look->wants_consequences && has(finding, "cause");
+}
+
+/* A consequence goes along for programs, but no person has read it. */
+static const json_t *
+told_of(const struct ledger *ledger, const struct ledger_look *look, const json_t *f)
+{
+    const json_t *told = json_object_get(ledger->told, text_of(f, "id"));
+
+    return is_hidden(look, told) && !is_hidden(look, f) && !has(f, "is_told_once") ? NULL : told;
+}
+
 /* True if one of the findings is due. Otherwise those that would only go along are left out. */
 static bool
 gather_alarms(const struct ledger *ledger, const struct ledger_look *look, json_t *news)
@@ -47,14 +63,17 @@ gather_alarms(const struct ledger *ledger, const struct ledger_look *look, json_
 
     for (size_t i = 0; i < json_array_size(look->findings); i++) {
         json_t *f = json_array_get(look->findings, i);
-        const json_t *told = json_object_get(ledger->told, text_of(f, "id"));
-        const int64_t age_ms = look->now_ms - int_of(f, "since_ms");
+        const json_t *told = told_of(ledger, look, f);
+        const bool is_uncovered = !look->wants_consequences && has(f, "uncovered_ms");
+        const int64_t age_ms = look->now_ms - int_of(f, is_uncovered ? "uncovered_ms" : "since_ms");
         const bool is_ripe = age_ms / 1000 >= int_of(f, "tell_after_s");
+        const bool joins = age_ms >= JOIN_MS && !has(f, "is_planned") && !is_uncovered &&
+                           (int_of(f, "tell_after_s") < PATIENT_S || look->wants_consequences);
 
-        if (!has(f, "tell_after_s") || has(f, "muted_until")) {
+        if (!has(f, "tell_after_s") || has(f, "muted_until") || is_hidden(look, f)) {
             continue;
         }
-        if (told == NULL && (is_ripe || (age_ms >= JOIN_MS && !has(f, "is_planned")))) {
+        if (told == NULL && (is_ripe || joins)) {
             (void)json_array_append(json_object_get(news, "began"), f);
             is_due |= is_ripe;
         } else if (told != NULL && strcmp(text_of(f, "severity"), "critical") == 0 &&
@@ -67,6 +86,39 @@ gather_alarms(const struct ledger *ledger, const struct ledger_look *look, json_
         (void)json_array_clear(json_object_get(news, "began"));
     }
     return is_due;
+}
+
+static void
+gather_consequences(const struct ledger *ledger, const struct ledger_look *look, json_t *news)
+{
+    json_t *began = json_object_get(news, "began");
+
+    for (size_t i = 0; i < json_array_size(look->findings); i++) {
+        json_t *f = json_array_get(look->findings, i);
+        const char *cause = text_of(f, "cause");
+
+        if (is_hidden(look, f) && has(f, "tell_after_s") && !has(f, "muted_until") &&
+            !has(ledger->told, text_of(f, "id")) &&
+            (has(ledger->told, cause) || is_among(began, cause))) {
+            (void)json_array_append(began, f);
+        }
+    }
+}
+
+/* A consequence has outlasted its cause, and will probably end soon too. */
+static bool
+is_healing(const struct ledger *ledger, const struct ledger_look *look)
+{
+    for (size_t i = 0; i < json_array_size(look->findings); i++) {
+        const json_t *told =
+            json_object_get(ledger->told, text_of(json_array_get(look->findings, i), "id"));
+
+        if (is_hidden(look, told) && !has(told, "is_told_once") &&
+            has(ledger->gone, text_of(told, "cause"))) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool
@@ -89,14 +141,15 @@ gather_ends(struct ledger *ledger, const struct ledger_look *look, json_t *news)
 
         (void)json_object_set_new(gone, id, json_integer(since_ms));
         shortest_ms = for_ms < shortest_ms ? for_ms : shortest_ms;
-        longest_ms = for_ms > longest_ms ? for_ms : longest_ms;
+        longest_ms = for_ms > longest_ms && !is_hidden(look, told) ? for_ms : longest_ms;
         if (for_ms >= CALM_MS) {
             (void)json_array_append(json_object_get(news, "ended"), told);
         }
     }
     json_decref(ledger->gone);
     ledger->gone = gone;
-    return json_object_size(gone) > 0 && (shortest_ms >= CALM_MS || longest_ms >= END_LATEST_MS);
+    return longest_ms >=
+           (shortest_ms >= CALM_MS && !is_healing(ledger, look) ? CALM_MS : END_LATEST_MS);
 }
 
 json_t *
@@ -106,6 +159,7 @@ ledger_news(struct ledger *ledger, const struct ledger_look *look)
     const bool has_alarms = gather_alarms(ledger, look, news);
 
     if (gather_ends(ledger, look, news) || has_alarms) {
+        gather_consequences(ledger, look, news);
         return news;
     }
     json_decref(news);

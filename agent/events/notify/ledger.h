@@ -27,6 +27,8 @@ struct ledger_look {
     /* False while the absence of a finding that was told proves nothing. */
     bool (*could_see)(const void *data, const json_t *finding);
     const void *data;
+    /* Otherwise a finding with a "cause" makes no message due, and only goes along with one. */
+    bool wants_consequences;
 };
 
 /* The lists "began", "lasting" and "ended" in a new object; NULL while nothing is due. */

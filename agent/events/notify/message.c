@@ -24,11 +24,23 @@ text_of(const json_t *object, const char *key)
     return text != NULL ? text : "";
 }
 
+static bool
+is_shown(const json_t *finding)
+{
+    return json_object_get(finding, "cause") == NULL;
+}
+
 /* The lists are in the order of the status, so the first finding is the gravest of its list. */
 static const json_t *
 first_of(const json_t *news, const char *key)
 {
-    return json_array_get(json_object_get(news, key), 0);
+    const json_t *list = json_object_get(news, key);
+    size_t i = 0;
+
+    while (i < json_array_size(list) && !is_shown(json_array_get(list, i))) {
+        i++;
+    }
+    return json_array_get(list, i);
 }
 
 bool
@@ -51,8 +63,12 @@ message_title(const json_t *news, char out[MESSAGE_TITLE_MAX])
     size_t n = 0;
 
     for (size_t i = 0; i < HA_COUNT_OF(LISTS); i++) {
+        const json_t *list = json_object_get(news, LISTS[i].key);
+
         first = first != NULL ? first : first_of(news, LISTS[i].key);
-        n += json_array_size(json_object_get(news, LISTS[i].key));
+        for (size_t k = 0; k < json_array_size(list); k++) {
+            n += is_shown(json_array_get(list, k));
+        }
     }
     const char *subject = text_of(first, "subject");
     const int len = snprintf(out,
@@ -137,6 +153,9 @@ message_text(const json_t *news, size_t limit)
         const json_t *list = json_object_get(news, LISTS[i].key);
 
         for (size_t k = 0; k < json_array_size(list); k++) {
+            if (!is_shown(json_array_get(list, k))) {
+                continue;
+            }
             put_finding(to, json_array_get(list, k), LISTS[i].lead, i + 1 == HA_COUNT_OF(LISTS));
             (void)fflush(to);
             n_left += kept != 0 && len > limit - TAIL_BYTES;

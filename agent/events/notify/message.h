@@ -2,7 +2,8 @@
  * message.h - news of findings as a message that a person reads on a phone.
  *
  * The news is an object with "cluster", "node", "now" (the verdict's sentence), and the lists of
- * findings "began", "lasting" and "ended". With "is_test" it is a test message.
+ * findings "began", "lasting" and "ended". With "is_test" it is a test message. A finding with a
+ * "cause" is left out.
  */
 #ifndef HA_EVENTS_NOTIFY_MESSAGE_H
 #define HA_EVENTS_NOTIFY_MESSAGE_H

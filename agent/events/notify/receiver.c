@@ -11,6 +11,8 @@
 
 #define MAIL_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._+-=@"
 #define HOST_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-[]:"
+#define ESCAPES "in a password, write / ? # % as %2F %3F %23 %25"
+#define TWO_URLS "give each URL a line of its own; inside of one, write , ; | as %2C %3B %7C"
 
 static const struct {
     const char *prefix; /* stands before "+https://" */
@@ -69,6 +71,30 @@ format_of_host(const char *host)
     return FORMAT_JSON;
 }
 
+/* What follows the host and its port. */
+static const char *
+path_of(const char *url)
+{
+    const char *at = strstr(url, "://") + 3;
+
+    return at + strcspn(at, "/?#");
+}
+
+static bool
+is_escape(const char *at)
+{
+    return *at == '%' && isxdigit((unsigned char)at[1]) && isxdigit((unsigned char)at[2]);
+}
+
+char
+receiver_decode(const char **at)
+{
+    unsigned byte = (unsigned char)**at;
+
+    *at += is_escape(*at) && sscanf(*at + 1, "%2x", &byte) == 1 ? 3 : 1;
+    return (char)(byte == 0 || byte > '~' ? '\x7f' : byte);
+}
+
 /* The value of a query's parameter, with its percent signs decoded; "" if there is none. */
 static void
 read_parameter(const char *url, const char *name, char out[RECEIVER_FIELD_MAX])
@@ -80,18 +106,14 @@ read_parameter(const char *url, const char *name, char out[RECEIVER_FIELD_MAX])
     while (at != NULL && !(strncmp(at + 1, name, len) == 0 && at[1 + len] == '=')) {
         at = strchr(at + 1, '&');
     }
-    for (at = at == NULL ? "" : at + len + 2; *at != 0 && *at != '&'; at++) {
-        unsigned byte = (unsigned char)*at;
+    for (at = at == NULL ? "" : at + len + 2; *at != 0 && *at != '&';) {
+        const char byte = receiver_decode(&at);
 
-        if (*at == '%' && isxdigit((unsigned char)at[1]) && isxdigit((unsigned char)at[2]) &&
-            sscanf(at + 1, "%2x", &byte) == 1) {
-            at += 2;
-        }
         if (n + 1 == RECEIVER_FIELD_MAX) { /* a part of an address would be another one */
             n = 0;
             break;
         }
-        out[n++] = (char)(byte == 0 ? '?' : byte);
+        out[n++] = byte;
     }
     out[n] = 0;
 }
@@ -112,29 +134,42 @@ are_mail_addresses(const char *list)
     return true;
 }
 
-/* curl wants an @ in a user's name encoded, and most users' names are mail addresses. */
+/* Copies the URL up to `end`. curl would end a login at its first @, and a mail's password at a
+ * semicolon, so all punctuation of the login is escaped, except for curl's own ;AUTH=. */
+static const char *
+copy_url(const char *url, const char *end, struct receiver *r)
+{
+    const char *login = strstr(url, "://") + 3;
+    const char *sign = memrchr(login, '@', strcspn(login, "/?#"));
+    bool is_option = false;
+    size_t len = 0;
+
+    for (const char *c = url; c < end; c++) {
+        if (*c == ';' || *c == ':') {
+            is_option = r->format == FORMAT_MAIL && strncasecmp(c, ";AUTH=", strlen(";AUTH=")) == 0;
+        }
+        const bool is_kept = sign == NULL || c < login || c >= sign || is_option ||
+                             isalnum((unsigned char)*c) || strchr("-._~:", *c) != NULL ||
+                             is_escape(c);
+
+        if (len + (is_kept ? 2 : 4) > sizeof r->url) {
+            return "it is too long";
+        }
+        len += (size_t)snprintf(r->url + len, sizeof r->url - len, is_kept ? "%c" : "%%%02X", *c);
+    }
+    return NULL;
+}
+
 static const char *
 read_mail(const char *line, struct receiver *r)
 {
-    const char *at = strstr(line, "://") + 3;
-    const char *end = at + strcspn(at, "/?#");
-    const char *login = memrchr(at, '@', (size_t)(end - at));
-    size_t len = 0;
-
     r->format = FORMAT_MAIL;
     read_parameter(line, "to", r->to);
     read_parameter(line, "from", r->from);
     if (!are_mail_addresses(r->to) || !are_mail_addresses(r->from) || strchr(r->from, ',')) {
         return "mail needs ?from=ADDRESS&to=ADDRESS, with commas between several receivers";
     }
-    for (const char *c = line; c < end; c++) {
-        if (len + 4 > sizeof r->url) {
-            return "it is too long";
-        }
-        len += (size_t)(*c == '@' && c < login ? snprintf(r->url + len, 4, "%%40")
-                                               : snprintf(r->url + len, 2, "%c", *c));
-    }
-    return NULL;
+    return copy_url(line, path_of(line), r);
 }
 
 static const char *
@@ -156,10 +191,15 @@ read_web(const char *line, const char *host, struct receiver *r)
         return "allowed: https://, smtp:// or smtps://, and before https:// one of slack+, "
                "discord+, teams+, telegram+, ntfy+, json+, heartbeat+";
     }
-    (void)text_copy(r->url, sizeof r->url, url);
-    const char *path = strstr(url, "://") + 3;
+    const char *fault = copy_url(url, url + strlen(url), r);
+    const char *path = path_of(url);
 
-    path += strcspn(path, "/?#");
+    if (fault != NULL) {
+        return fault;
+    }
+    if (r->format == FORMAT_NTFY && memchr(path, '@', strcspn(path, "?")) != NULL) {
+        return "a topic has no @; " ESCAPES;
+    }
     if (r->format == FORMAT_NTFY && (path[0] != '/' || strcspn(path + 1, "?#") == 0)) {
         return "ntfy needs a topic: https://HOST/TOPIC";
     }
@@ -170,6 +210,42 @@ read_web(const char *line, const char *host, struct receiver *r)
     return r->to[0] == 0 || text_has_control(r->to) || strstr(path, "/sendMessage?") == NULL
                ? "Telegram needs https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT"
                : NULL;
+}
+
+static bool
+has_second_url(const char *line, const char *end)
+{
+    for (const char *at = line; (at = strpbrk(at, ",;|")) != NULL && at++ < end;) {
+        if (text_begins(at + strspn(at, "\"'+abcdefghijklmnopqrstuvwxyz"), "://")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* NULL, or which part of a usable line has no effect. Release 0.4.0 took such a line, and an update
+ * must not silence a receiver. */
+static const char *
+find_unused_part(const char *line, const struct receiver *r)
+{
+    const char *path = path_of(line);
+
+    if (strchr(line, '#') != NULL) {
+        return "what follows a # is never sent; remove it, or write %23";
+    }
+    if (has_second_url(line, line + strlen(line))) {
+        return TWO_URLS;
+    }
+    if (r->format == FORMAT_MAIL && path[path[0] == '/'] != '?') {
+        return "mail takes no path; " ESCAPES;
+    }
+    if (r->format == FORMAT_MAIL && strchr(path, '&') != strrchr(path, '&')) {
+        return "mail takes only from= and to=, once each, with commas between several receivers";
+    }
+    if (r->format == FORMAT_TELEGRAM && strstr(strstr(path, "chat_id="), "&chat_id=") != NULL) {
+        return "Telegram takes one chat_id; give each chat a line of its own";
+    }
+    return NULL;
 }
 
 /* NULL, or what is wrong with the line. */
@@ -184,7 +260,10 @@ read_line(const char *line, struct receiver *r)
         }
     }
     if (strstr(line, "://") == NULL || !read_host(line, host)) {
-        return "it is not a URL with a host; in a password, write / ? # as %2F %3F %23";
+        return "it is not a URL with a host; " ESCAPES;
+    }
+    if (has_second_url(line, line + strcspn(line, "?"))) {
+        return TWO_URLS;
     }
     return text_begins(line, "smtp://") || text_begins(line, "smtps://") ? read_mail(line, r)
                                                                          : read_web(line, host, r);
@@ -233,6 +312,7 @@ take_line(const char *text, size_t len, struct receivers *out)
     if (fault == NULL && name_it(out, line, &r)) {
         if (out->n < RECEIVERS_MAX) {
             out->at[out->n++] = r;
+            fault = find_unused_part(line, &r);
         } else {
             fault = "too many URLs; allowed: 8";
         }
@@ -249,8 +329,8 @@ receivers_parse(const char *text, struct receivers *out, struct err *err)
 
     out->n = 0;
     for (unsigned number = 1; *text != 0; number++) {
-        const char *end = text + strcspn(text, "\n");
-        const char *next = end + (*end == '\n');
+        const char *end = text + strcspn(text, "\r\n");
+        const char *next = end + (text_begins(end, "\r\n") ? 2 : *end != 0);
 
         text += strspn(text, " \t");
         while (end > text && isspace((unsigned char)end[-1])) {

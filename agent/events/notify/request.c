@@ -10,6 +10,7 @@
 #include "base/require.h"
 
 #define ZERO_WIDTH_SPACE "\xe2\x80\x8b"
+#define MAIL_PATIENCE 3 /* a server may scan a mail before it answers */
 
 /* What one request is made of. */
 struct parts {
@@ -138,7 +139,12 @@ put_mail(FILE *out, const struct parts *p)
     size_t len = 0;
     struct tm tm;
 
-    (void)fputs("ssl-reqd\n", out);
+    (void)fputs("ssl-reqd\ndump-header = \"-\"\n", out);
+    /* curl would prefer GSSAPI, which needs a ticket and not a password. */
+    if (strchr(r->url, '@') != NULL && strchr(r->url, ';') == NULL) {
+        webhook_put_option(
+            out, "login-options", "AUTH=PLAIN;AUTH=LOGIN;AUTH=CRAM-MD5;AUTH=DIGEST-MD5;AUTH=NTLM");
+    }
     webhook_put_option(out, "mail-from", r->from);
     for (const char *at = r->to; *at != 0; at += strspn(at, ",")) {
         at += snprintf(field, sizeof field, "%.*s", (int)strcspn(at, ","), at);
@@ -220,8 +226,8 @@ request_make(const struct receiver *r, const json_t *news, const struct request_
 
     message_title(news, title);
     (void)fprintf(out,
-                  "silent\ngloboff\noutput = /dev/null\nmax-time = %u.%03u\n"
-                  "write-out = \"%%{exitcode} %%{response_code}\\n\"\n"
+                  "silent\ngloboff\nmax-time = %u.%03u\n"
+                  "write-out = \"\\n%%{exitcode} %%{response_code}\\n\"\n"
                   "user-agent = \"hawser/" HAWSER_VERSION "\"\n",
                   c->timeout_ms / 1000,
                   c->timeout_ms % 1000);
@@ -232,36 +238,8 @@ request_make(const struct receiver *r, const json_t *news, const struct request_
     return request;
 }
 
-bool
-request_has_succeeded(const char *line, char fault[REQUEST_FAULT_MAX])
+unsigned
+request_patience(const struct receiver *r)
 {
-    static const struct {
-        long code; /* of curl */
-        const char *text;
-    } FAULTS[] = {
-        {6, "its name is not found"},
-        {7, "it refuses the connection, or cannot be reached"},
-        {28, "it does not answer in time"},
-        {35, "TLS fails"},
-        {60, "its certificate is not trusted"},
-        {64, "it offers no TLS"},
-        {67, "it refuses the login"},
-    };
-    char *rest = NULL;
-    const long code = strtol(line, &rest, 10);
-    const long status = strtol(rest, NULL, 10);
-
-    if (rest == line) {
-        (void)snprintf(fault, REQUEST_FAULT_MAX, "curl has not run to its end");
-    } else if (code == 0 || status >= 400) {
-        (void)snprintf(fault, REQUEST_FAULT_MAX, "it answers with the status %ld", status);
-    } else {
-        (void)snprintf(fault, REQUEST_FAULT_MAX, "curl ends with the status %ld", code);
-    }
-    for (size_t i = 0; i < HA_COUNT_OF(FAULTS); i++) {
-        if (FAULTS[i].code == code) {
-            (void)snprintf(fault, REQUEST_FAULT_MAX, "%s", FAULTS[i].text);
-        }
-    }
-    return rest != line && code == 0 && status >= 200 && status < 300;
+    return r->format == FORMAT_MAIL ? MAIL_PATIENCE : 1;
 }

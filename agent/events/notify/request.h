@@ -8,10 +8,8 @@
 
 #include <jansson.h>
 
-#include "agent/events/notify/receiver.h"
+#include "agent/events/notify/reply.h"
 #include "agent/events/webhook.h"
-
-#define REQUEST_FAULT_MAX 120
 
 struct request_context {
     const struct webhook *signer; /* has the key for FORMAT_JSON */
@@ -23,7 +21,7 @@ struct request_context {
 /* The text for `curl --config -`. `news` is as in message.h. The caller frees the text. */
 char *request_make(const struct receiver *r, const json_t *news, const struct request_context *c);
 
-/* Reads the line that curl has printed. False with a few words that name no host and no token. */
-bool request_has_succeeded(const char *line, char fault[REQUEST_FAULT_MAX]);
+/* So many times the usual timeout this receiver gets. */
+unsigned request_patience(const struct receiver *r);
 
 #endif

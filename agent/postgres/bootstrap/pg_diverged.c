@@ -86,6 +86,22 @@ read_cases(const char *cases, json_t *by_id)
     }
 }
 
+static void
+note_timeline(struct pg_diverged_facts *facts, const json_t *summary)
+{
+    const uint32_t timeline =
+        json_is_true(json_object_get(summary, "is_of_failover"))
+            ? (uint32_t)json_integer_value(json_object_get(summary, "timeline"))
+            : 0;
+
+    if (facts->n_cases == 0 || timeline < facts->first_timeline) {
+        facts->first_timeline = timeline;
+    }
+    if (timeline > facts->last_timeline) {
+        facts->last_timeline = timeline;
+    }
+}
+
 /* The summaries of all cases, which are also counted in `facts`. */
 static json_t *
 list_cases(const struct postgres *pg, struct pg_diverged_facts *facts)
@@ -98,11 +114,12 @@ list_cases(const struct postgres *pg, struct pg_diverged_facts *facts)
     read_cases(cases, by_id);
     cases_path(pg, cases);
     read_cases(cases, by_id);
-    facts->n_cases = facts->n_unsaved = 0;
+    facts->n_cases = facts->n_unsaved = facts->first_timeline = facts->last_timeline = 0;
     facts->n_commits = 0;
     for (void *i = json_object_iter(by_id); i != NULL; i = json_object_iter_next(by_id, i)) {
         json_t *summary = json_object_iter_value(i);
 
+        note_timeline(facts, summary);
         facts->n_cases++;
         facts->n_unsaved += !json_is_true(json_object_get(summary, "is_saved"));
         facts->n_commits += commits_of(summary);

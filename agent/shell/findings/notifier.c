@@ -28,7 +28,9 @@ struct sender {
     const struct receiver *receiver; /* NULL for the events */
     json_t *shown;                   /* its entry in the board's receivers */
     struct ledger ledger;
+    struct hook_host host;
     struct hook_run run;
+    struct reply reply;
     json_t *news;           /* that is on its way */
     struct mono due_since;  /* 0 = nothing is due */
     struct mono arrived_at; /* of the last news, whoever has sent it */
@@ -40,7 +42,6 @@ struct sender {
 struct notifier {
     struct agent *agent;
     struct api_board *board;
-    struct hook_host host;
     struct webhook signer;
     struct receivers receivers;
     size_t n;
@@ -123,14 +124,20 @@ note_failure(struct sender *s, const char *fault)
 }
 
 static void
+on_line(void *data, const char *line)
+{
+    reply_take_line(&((struct sender *)data)->reply, line);
+}
+
+static void
 on_sent(void *data, const char *run_fault)
 {
     struct sender *s = data;
     const char *test = get_text(s->news, "test");
-    char fault[REQUEST_FAULT_MAX];
+    char fault[REPLY_FAULT_MAX];
 
     (void)run_fault; /* curl's own line says more */
-    if (!request_has_succeeded(s->run.first_line, fault)) {
+    if (!reply_is_good(&s->reply, fault)) {
         note_failure(s, fault);
     } else {
         ledger_enter(&s->ledger, s->news, (int64_t)clock_wall_ms());
@@ -152,7 +159,7 @@ send_to_receiver(struct sender *s, json_t *take_news)
     const struct request_context context = {.signer = &n->signer,
                                             .id = id,
                                             .now_s = clock_wall_ms() / 1000,
-                                            .timeout_ms = n->host.timeout_ms * 9 / 10};
+                                            .timeout_ms = s->host.timeout_ms * 9 / 10};
     struct err err = {0};
 
     /* The news can differ at the next try, so each try has its own id. */
@@ -164,7 +171,7 @@ send_to_receiver(struct sender *s, json_t *take_news)
     char *request = request_make(s->receiver, take_news, &context);
 
     s->news = take_news;
-    s->run.first_line[0] = 0;
+    s->reply = (struct reply){.receiver = s->receiver};
     if (hook_run_start(&s->run, argv, request, &err) != HA_OK) {
         on_sent(s, err.text);
     }
@@ -197,6 +204,7 @@ static void
 send_news(struct sender *s, struct round *round, json_t *take_news)
 {
     struct agent *agent = s->notifier->agent;
+    const char *line = get_text(round->verdict, "line");
 
     if (s->receiver == NULL) {
         record_events(agent, json_object_get(take_news, "began"), HAPPENED_FINDING_BEGAN);
@@ -208,7 +216,7 @@ send_news(struct sender *s, struct round *round, json_t *take_news)
     }
     put_text(take_news, "cluster", picture_scope(round->picture));
     put_text(take_news, "node", agent->config.core.name);
-    put_text(take_news, "now", get_text(round->verdict, "text"));
+    put_text(take_news, "now", line[0] != 0 ? line : get_text(round->verdict, "text"));
     send_to_receiver(s, take_news);
 }
 
@@ -221,7 +229,7 @@ could_see(const void *data, const json_t *finding)
     const struct picture *p = data;
     const struct picture_member *reporter = picture_member_at(p, get_text(finding, "reporter"));
 
-    if (p->leader == NULL && p->standby_leader == NULL) {
+    if ((p->leader == NULL && p->standby_leader == NULL) || findings_is_unmeasured(p, finding)) {
         return false;
     }
     return reporter == NULL || !reporter->is_fresh || reporter->status.uptime_ms >= MEASURED_MS;
@@ -247,7 +255,8 @@ static json_t *
 news_for(struct sender *s, const struct round *round)
 {
     const struct picture *p = round->picture;
-    const struct ledger_look look = {round->findings, (int64_t)p->wall_ms, could_see, p};
+    const struct ledger_look look = {
+        round->findings, (int64_t)p->wall_ms, could_see, p, s->receiver == NULL};
     const char *writes = get_text(round->verdict, "writes");
 
     if (!is_heartbeat(s)) {
@@ -273,6 +282,8 @@ follow(struct sender *s, struct round *round)
         s->test[0] = 0;
         return;
     }
+    const int64_t turn_ms =
+        (int64_t)TURN_MS * (s->receiver != NULL ? request_patience(s->receiver) : 1);
     const bool may_send = p->self == NULL || p->self->kind == MEMBER_DATABASE;
     json_t *news = may_send ? news_for(s, round) : NULL;
 
@@ -281,7 +292,7 @@ follow(struct sender *s, struct round *round)
     }
     if (news != NULL && mono_sub(p->now, p->core->started_at) >= SETTLE_MS &&
         mono_reached(p->now, s->retry_at) &&
-        mono_sub(p->now, s->due_since) >= count_before(s, p) * TURN_MS) {
+        mono_sub(p->now, s->due_since) >= count_before(s, p) * turn_ms) {
         send_news(s, round, news);
     } else {
         json_decref(news);
@@ -348,7 +359,6 @@ notifier_open(struct agent *agent, struct api_board *board)
     if (c->core.kind != MEMBER_DATABASE) {
         return n;
     }
-    n->host = journal_hook_host(agent);
     const int rc = read_receivers(c, &n->receivers, &n->signer, &err);
 
     for (; n->n < n->receivers.n; n->n++) {
@@ -359,7 +369,10 @@ notifier_open(struct agent *agent, struct api_board *board)
         s->shown =
             json_pack("{s:s,s:b}", "name", s->receiver->name, "is_heartbeat", is_heartbeat(s));
         (void)json_array_append_new(board->receivers, s->shown);
-        hook_run_init(&s->run, &n->host, NULL, on_sent, s);
+        s->host = journal_hook_host(agent);
+        s->host.timeout_ms *= request_patience(s->receiver);
+        hook_run_init(&s->run, &s->host, NULL, on_sent, s);
+        s->run.on_line = on_line;
     }
     n->at[n->n++].notifier = n;
     if (rc != HA_OK || c->notify_fault[0] != 0) {

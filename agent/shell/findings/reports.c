@@ -270,17 +270,10 @@ send_report(struct agent *agent, const struct picture *p, const json_t *findings
 
 /* An unchanged report is seldom sent again, but holds for as long as its sender is heard. */
 static void
-keep_times(struct agent_reports *r, const struct picture *p, const json_t *findings)
+keep_times(struct agent_reports *r, const struct picture *p, json_t *findings)
 {
-    json_t *since = json_object();
-
-    for (size_t i = 0; i < json_array_size(findings); i++) {
-        const json_t *f = json_array_get(findings, i);
-
-        put_int(since, get_text(f, "id"), get_int(f, "since_ms"));
-    }
-    json_decref(r->board.since);
-    r->board.since = since;
+    json_decref(r->board.before);
+    r->board.before = json_incref(findings);
     for (const struct picture_member *m = p->members; m < p->members + p->n; m++) {
         json_t *report = json_object_get(r->board.reports, m->address);
 

@@ -3,7 +3,7 @@
 import * as actions from "./actions.js";
 import { clock, duration, h, helpLink, listOf, pageOf, prose, show } from "./dom.js";
 import { ageMs, feed, follow, isLive } from "./feed.js";
-import { notices, promises } from "./words.js";
+import { headline, notices, promises } from "./words.js";
 import { panels } from "./panels.js";
 import * as session from "./session.js";
 import { compareClocks, note, timeline } from "./timeline.js";
@@ -40,10 +40,10 @@ const events = fetched(async () => (await (await fetch("hawser/events")).json())
 const entries = fetched(async () => (await session.request("document")).entries);
 const revisions = fetched(async () => (await session.request("document/history")).history);
 
-function showVerdict([level, title, text], found = []) {
+function showVerdict([level, title, text, line], found = []) {
     document.body.dataset.level = level;
     document.title = `${title} \u00b7 Hawser`;
-    show("verdict", h("div", h("h1", title), h("p", text)));
+    show("verdict", h("div", h("h1", line || title), h("p", line ? `${title}: ${text}` : text)));
     show("notices", found.map((n) => h("li", { "data-level": n.level }, h("p.what", n.text),
         n.advice && h("p.note", n.advice), n.command && h("pre", h("code", n.command)),
         n.see && helpLink(n.see), n.origin && h("p.note", n.origin))));
@@ -110,7 +110,7 @@ function drawStatus(status) {
         return;
     }
     const { level, title, text } = status.verdict;
-    showVerdict([level, title, text], notices(status));
+    showVerdict([level, title, text, headline(status)], notices(status));
     show("promises", promises(status).map(([asked, level, answer, text]) =>
         h("div", h("dt", asked),
             h("dd", h("strong", { "data-level": level }, answer), h("p", text)))));

@@ -42,7 +42,7 @@ function figures(status, m) {
 function chips(status, m) {
     const pending = m.is_fresh && m.settings?.pending_restart;
     return [
-        status.sync.set.includes(m.address) && h("li", "synchronous"),
+        m.is_fresh && status.sync.set.includes(m.address) && h("li", "synchronous"),
         status.readiness.successor === m.address && h("li", "next in line"),
         pending && h("li.warn", "restart pending"),
         Object.entries(m.tags ?? {}).map(([name, value]) => h("li.tag", `${name}=${value}`)),

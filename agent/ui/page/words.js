@@ -71,7 +71,7 @@ function noticeOf(status, finding) {
         text: withoutRules(named(finding.text)),
         advice: [finding.has_advice && [secondOpinion(status), `${named(risk)}. `],
             lead && prose(lead)],
-        origin: [`(${finding.code}, since ${clock(finding.since_ms)}`,
+        origin: [`(${finding.severity}: ${finding.code}, since ${clock(finding.since_ms)}`,
             finding.last_known && `; as of ${clock(Date.parse(finding.last_known))}`,
             finding.muted_until && `; muted until ${finding.muted_until.slice(0, 16)}Z`, ")"],
         command,
@@ -79,9 +79,17 @@ function noticeOf(status, finding) {
     };
 }
 
+// The first line of `hactl status`. A switchover or a founding has only its title.
+export function headline(status) {
+    const { verdict } = status;
+    const stop = verdict.level === "bad" && status.findings.find((f) => f.id === verdict.finding);
+    const line = verdict.line ?? (stop && (stop.has_advice ? "" : "Writes fail: ") + stop.text);
+    return line && withoutRules(withNames(status, line));
+}
+
 // Notes and the readiness for a failover are among the promises.
 export function notices(status) {
-    const isShown = (f) => f.severity !== "note" && !f.is_unready &&
+    const isShown = (f) => f.severity !== "note" && !f.is_unready && !f.cause &&
         !(status.verdict.level === "busy" && f.is_planned);
     return status.findings.filter(isShown).map((finding) => noticeOf(status, finding));
 }

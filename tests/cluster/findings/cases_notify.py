@@ -28,8 +28,10 @@ class Keeper:
         with open(f"{folder}/mail-{time.time_ns()}.eml", "wb") as f:
             f.write(f"X-Rcpt: {' '.join(envelope.rcpt_tos)}\\r\\n".encode() + envelope.content)
         return "250 OK"
+    async def auth_GSSAPI(self, server, args):
+        return AuthResult(success=False, handled=False)
 def judge(server, session, envelope, mechanism, data):
-    return AuthResult(success=(data.login, data.password) == (b"me@example.org", b"hUsH-token"))
+    return AuthResult(success=(data.login, data.password) == (b"me@example.org", b"hUsH-token;@"))
 tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
 tls.load_cert_chain(f"{folder}/mail.crt", f"{folder}/mail.key")
 Controller(Keeper(), hostname=host, port=2587, tls_context=tls, require_starttls=True,
@@ -67,7 +69,7 @@ def a_test_message_reaches_each_format_and_a_bad_receiver_is_a_finding(run):
         f"slack+{MOCK}/hangs/{TOKEN}"])
     done = lab.hactl("notify", "test")
     check(done.returncode == 1 and "Teams: delivered" in done.stderr
-          and "ntfy: it answers with the status 404" in done.stderr
+          and 'ntfy: it answers with the status 404: "No hook at /*/*-*"' in done.stderr
           and "Slack 2: it does not answer in time" in done.stderr, done.stdout + done.stderr)
     slack, discord, teams, telegram = (json.loads(mock.at(word)[0]["body"])
                                        for word in ("slack", "discord", "teams", "telegram"))
@@ -110,7 +112,7 @@ def a_lost_primary_and_its_return_give_few_messages_and_an_update_none(run):
         clusters.wait_settled(lab)
     time.sleep(45)
     run.note("\n".join(m["title"] + "\n" + m["text"] for m in messages(mock)))
-    check(len(messages(mock)) == n_incident <= 4, f"{[m['title'] for m in messages(mock)]}")
+    check(len(messages(mock)) == n_incident == 2, f"{[m['title'] for m in messages(mock)]}")
     kinds = {json.loads(r["body"])["event"] for r in mock.at("old")}
     check("failover" in kinds and not any("finding" in kind for kind in kinds), f"{kinds}")
     check("finding_began" in lab.hactl("events", "--json").stdout, "no event is recorded")
@@ -202,7 +204,7 @@ def a_real_ntfy_and_a_real_mail_server_get_names_as_text(run):
     addresses = "?from=db@example.org&to=a@example.org,b+x@example.org"
     lab, mock = cluster(run, nodes=1, urls=[
         f"ntfy+http://{SWITCH}:8098/{TOKEN}", f"slack+{MOCK}/slack/x",
-        f"smtp://me@example.org:{TOKEN}@{SWITCH}:2587{addresses}",
+        f"smtp://me@example.org:{TOKEN};@@{SWITCH}:2587{addresses}",
         f"smtp://{SWITCH}:2525{addresses}"],
         env={"CURL_CA_BUNDLE": f"{run.dir}/mail.crt", "HA_SERVER_ENV": "CURL_CA_BUNDLE"})
     with on_the_switch(lab, "ntfy", "serve", "--listen-http", f"{SWITCH}:8098", "--cache-file",

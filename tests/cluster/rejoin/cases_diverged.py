@@ -93,6 +93,7 @@ def lost_commits_are_counted_shown_and_kept_until_they_are_discarded(run):
     wait_back(lab, old)
     for verb in "status", "doctor":
         check("keeps 8 commits" in hactl(lab, verb, status=None), f"hactl {verb} does not say it")
+    check("client was told of any is not known" in hactl(lab, "status", status=None), "a promise")
     check(old.metric("hawser_diverged_commits") == 8, "the metric does not show it")
     check(old.http("/hawser/diverged")[0] == 401, "anybody may list the cases")
     check("no member has a case" in hactl(lab, "diverged", "discard", "../state", status=4), "id")

@@ -72,6 +72,7 @@ def a_healthy_cluster_is_shown_as_healthy(run):
     page.wait_text("#promises", "Guaranteed\n\nNo acknowledged write is lost by a failover")
     page.wait_text("#timeline", "n1 is the primary, on timeline 1")
     page.wait_text("#promises", "Nobody is told of findings")
+    page.wait_text("h1", run.hactl("status").splitlines()[0])
     check(not page.text("#notices"), f"a healthy cluster has notices: {page.text('#notices')}")
     outside = [r["url"] for r in page.requests
                if not r["url"].startswith(f"https://{near.ip}:8008/")]

@@ -72,7 +72,9 @@ class Run(clusters.Run):
         self.page.press("Enter")
 
     def wait_verdict(self, title):
-        labs.wait_for(f"the verdict {title!r}", lambda: self.page.text("h1") == title,
+        labs.wait_for(f"the verdict {title!r}",
+                      lambda: self.page.js("document.title").startswith(f"{title} ")
+                      and title in self.page.text("#verdict"),
                       saw=lambda: self.page.text("body"))
 
     def picture(self, name, down_to="footer"):

@@ -117,6 +117,16 @@ def the_status_names_the_edit_that_keeps_a_moved_primary():
             yield f"{edit}: {got}: {said}"
 
 
+def under_auto_the_status_warns_only_of_a_file_that_has_changed():
+    auto = TWO + "HA_FAILOVER=auto\n"
+    deployed = {"is_undeployed": True, "address": "192.0.2.11", "name": "node1"}
+    for status, warns in ((cluster(2, drift=[deployed]), False), (cluster(2), True), (cluster(
+            2, declaration={"primary": "192.0.2.11", "failover": "auto"}), False)):
+        got, said = hawser_on_a_swarm(auto, "status", **RUNNING, JSON=status)
+        if got != 0 or ("can move the primary" in said) != warns:
+            yield f"{status}: {got}: {said}"
+
+
 def a_question_to_a_lost_leader_is_repeated_aloud():
     got, said = hawser_on_a_swarm(TWO, "secrets", HANGS="1")
     if got != 0 or "... waiting for the leader of the Swarm" not in said:
@@ -150,4 +160,5 @@ CHECKS = (a_repeated_file_brings_its_primary_back_by_a_switchover,
           status_and_declare_ask_no_swarm, a_question_to_a_lost_leader_is_repeated_aloud,
           a_cluster_that_may_take_hours_to_begin_is_not_waited_for,
           the_status_names_the_edit_that_keeps_a_moved_primary,
+          under_auto_the_status_warns_only_of_a_file_that_has_changed,
           what_a_node_lacks_stops_only_what_is_new)

@@ -14,6 +14,7 @@
 #include "agent/api/findings/board.h"
 #include "agent/api/findings/findings.h"
 #include "agent/api/findings/verdict.h"
+#include "base/level.h"
 #include "tests/unit/core/core_scenes.h"
 
 static struct core core;
@@ -39,13 +40,15 @@ look(void)
         if (strcmp(get_text(f, "severity"), "note") != 0) {
             (void)snprintf(seen + strlen(seen),
                            sizeof seen - strlen(seen),
-                           " %s%s",
+                           " %s%s%s",
                            get_text(f, "code"),
-                           get_text(f, "last_known")[0] != 0 ? "(old)" : "");
+                           get_text(f, "last_known")[0] != 0 ? "(old)" : "",
+                           get_text(f, "cause")[0] != 0 ? "(hidden)" : "");
         }
     }
     json_decref(verdict);
-    json_decref(findings);
+    json_decref(board.before);
+    board.before = findings;
     return seen;
 }
 
@@ -55,6 +58,7 @@ set_up(void **state)
     (void)state;
     json_decref(board.reports);
     json_decref(board.mutes);
+    json_decref(board.before);
     scene_healthy(&core, 1);
     board = (struct api_board){.reports = json_object(), .mutes = json_object()};
     gateway_primary_follow(&board.primary, core.state.reign, mono_add(core.now, -60000));
@@ -125,9 +129,9 @@ what_a_member_has_reported_is_shared_and_outlasts_it(void **state)
     report_of_n3("disk_fills", 20);
     assert_string_equal(look(), "Needs attention: disk_fills");
     scene_peer(&core, 2)->heard_at = mono_add(core.now, -60000);
-    assert_string_equal(look(), "Not ready: member_lost not_ready disk_fills(old)");
+    assert_string_equal(look(), "Not ready: member_lost not_ready(hidden) disk_fills(old)");
     report_of_n3("disk_fills", 2);
-    assert_string_equal(look(), "Not ready: member_lost not_ready");
+    assert_string_equal(look(), "Not ready: member_lost not_ready(hidden)");
 }
 
 static void
@@ -224,6 +228,86 @@ a_crash_loop_or_an_earlier_release_leaves_no_gateway_to_be_missed(void **state)
     assert_true(gateway_roll_take_unprobed(&board.gateways, 1, mono_add(core.now, 15000)));
 }
 
+static void
+a_cause_is_known_at_least_as_grave_and_hides_no_outage(void **state)
+{
+    (void)state;
+    for (const struct finding_kind *k = FINDING_KINDS; k < FINDING_KINDS + N_FINDING_KINDS; k++) {
+        for (const char *const *code = k->causes; code != NULL && *code != NULL; code++) {
+            assert_non_null(findings_kind(*code));
+            assert_true(findings_kind(*code)->severity >= k->severity);
+            assert_true(k->stops_writes == NULL && !k->doubts_writes);
+        }
+    }
+}
+
+static void
+a_lost_machine_hides_its_own_gateway_and_no_other_fault(void **state)
+{
+    (void)state;
+    for (int ago_s = 61; ago_s >= 60; ago_s--) {
+        hear("n1", ago_s, "", false);
+        hear("n2", ago_s, "", false);
+        hear("n3", ago_s, "", false);
+    }
+    hear("n3", 30, "", false);
+    hear("n2", 1, "", false);
+    scene_peer(&core, 2)->heard_at = mono_add(core.now, -60000);
+    assert_string_equal(
+        look(), "Not ready: member_lost not_ready(hidden) gateway_lost gateway_lost(hidden)");
+    scene_peer(&core, 2)->heard_at = core.now;
+    assert_string_equal(look(), "Needs attention: gateway_lost gateway_lost");
+    assert_non_null(
+        json_object_get(finding_with_id(board.before, "gateway_lost//n3"), "uncovered_ms"));
+}
+
+static void
+a_muted_cause_does_not_hide_that_writes_fail(void **state)
+{
+    (void)state;
+    (void)json_object_set_new(
+        board.mutes, "member_lost", json_pack("{s:I}", "until_ms", (json_int_t)SCENE_WALL_MS + 1));
+    hear("n3", 60, "", false);
+    scene_peer(&core, 2)->heard_at = mono_add(core.now, -60000);
+    assert_string_equal(look(), "Writes fail: no_gateway member_lost not_ready(hidden)");
+}
+
+static void
+a_failing_archive_stays_until_the_next_primary_has_tried_it(void **state)
+{
+    const uint16_t rule = scene_peer(&core, 0)->status.rule;
+
+    (void)state;
+    scene_peer(&core, 0)->status.rule = RULE_ARCHIVER_FAILS;
+    assert_string_equal(look(), "Needs attention: archiver_fails");
+    assert_string_equal(get_text(json_array_get(board.before, 0), "label"), "Critical");
+    scene_peer(&core, 0)->status.rule = rule;
+    core.state.handover = core.durable.id;
+    assert_non_null(strstr(look(), "archiver_fails(old)"));
+    core.state.handover = 0;
+    assert_string_equal(look(), "Needs attention: archiver_fails(old)");
+    board.primary.since = mono_add(core.now, -151000);
+    assert_string_equal(look(), "Healthy:");
+}
+
+static void
+diverged_commits_are_a_note_only_after_a_failover_that_needed_no_consent(void **state)
+{
+    struct pg_diverged_facts *d = &scene_peer(&core, 2)->status.pg.diverged;
+
+    (void)state;
+    core.state.level = LEVEL_CONSENT;
+    *d = (struct pg_diverged_facts){.n_cases = 1, .n_commits = 4};
+    assert_non_null(strstr(look(), "diverged"));
+    d->first_timeline = d->last_timeline = 1;
+    assert_null(strstr(look(), "diverged"));
+    d->n_unsaved = 1;
+    assert_non_null(strstr(look(), "diverged"));
+    d->n_unsaved = 0;
+    core.state.history[core.state.n_history - 1].consent = CONSENT_POLICY;
+    assert_non_null(strstr(look(), "diverged"));
+}
+
 int
 main(void)
 {
@@ -234,6 +318,12 @@ main(void)
         cmocka_unit_test_setup(a_good_probe_of_an_earlier_primary_counts_only_shortly_after_its_end,
                                set_up),
         cmocka_unit_test_setup(a_primary_without_inodes_takes_no_writes, set_up),
+        cmocka_unit_test_setup(a_cause_is_known_at_least_as_grave_and_hides_no_outage, set_up),
+        cmocka_unit_test_setup(a_lost_machine_hides_its_own_gateway_and_no_other_fault, set_up),
+        cmocka_unit_test_setup(a_muted_cause_does_not_hide_that_writes_fail, set_up),
+        cmocka_unit_test_setup(a_failing_archive_stays_until_the_next_primary_has_tried_it, set_up),
+        cmocka_unit_test_setup(
+            diverged_commits_are_a_note_only_after_a_failover_that_needed_no_consent, set_up),
         cmocka_unit_test_setup(no_rule_that_asks_for_attention_is_green, set_up),
         cmocka_unit_test_setup(what_a_member_has_reported_is_shared_and_outlasts_it, set_up),
         cmocka_unit_test_setup(a_gateway_is_expected_until_it_leaves_or_is_replaced, set_up),

@@ -61,6 +61,9 @@ a_bad_line_is_named_without_its_token_and_the_others_count(void **state)
         "ntfy+ftp://a/SECRET",
         "slak+https://a/SECRET",
         "https://a/SECRET https://b/SECRET",
+        "https://a/SECRET,ntfy+https://b/SECRET",
+        "ntfy+https://me:12/SECRET@host/topic",
+        "https://api.telegram.org/botSECRET/sendMessage?chat_id=%ff",
         "https://me:SECRET@ntfy.sh/",
         "https://api.telegram.org/botSECRET/sendMessage",
         "smtp://me:SECRET@mail?to=a@b",
@@ -74,11 +77,86 @@ a_bad_line_is_named_without_its_token_and_the_others_count(void **state)
         struct err err = {0};
         char text[200];
 
-        (void)snprintf(text, sizeof text, "# who\n%s\n\nhttps://a/1\nhttps://a/1\n", LINES[i]);
+        (void)snprintf(text, sizeof text, "# who\r\n%s\r\rhttps://a/1\nhttps://a/1\n", LINES[i]);
         assert_int_equal(receivers_parse(text, &all, &err), HA_EINVAL);
         assert_memory_equal(err.text, "line 2: ", 8);
         assert_null(strstr(err.text, "SEC"));
         assert_int_equal(all.n, 1);
+    }
+}
+
+static void
+a_part_without_effect_is_named_and_silences_nobody(void **state)
+{
+    static const char *const LINES[] = {
+        "https://ntfy.sh/SEC#RET",
+        "https://a/SECRET?x=1,https://b/SECRET",
+        "smtp://me:SECRET@mail?from=a@b&to=a@b&to=c@d",
+        "smtp://me:SECRET@mail?from=a@b&to=a@b&cc=c@d",
+        "smtp://me:SECRET@mail/587?from=a@b&to=a@b",
+        "https://api.telegram.org/botSECRET/sendMessage?chat_id=1&chat_id=2",
+    };
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(LINES); i++) {
+        struct err err = {0};
+
+        assert_int_equal(receivers_parse(LINES[i], &all, &err), HA_EINVAL);
+        assert_null(strstr(err.text, "SEC"));
+        assert_int_equal(all.n, 1);
+    }
+}
+
+static void
+a_login_is_escaped_for_curl(void **state)
+{
+    struct err err = {0};
+
+    (void)state;
+    assert_int_equal(receivers_parse("ntfy+https://me:a@;%2F%z@host/topic\n"
+                                     "smtp://me:a;b;AUTH=LOGIN@host/?from=a@b&to=a@b",
+                                     &all,
+                                     &err),
+                     HA_OK);
+    assert_string_equal(all.at[0].url, "https://me:a%40%3B%2F%25z@host/topic");
+    assert_string_equal(all.at[1].url, "smtp://me:a%3Bb;AUTH=LOGIN@host");
+}
+
+static void
+a_failure_quotes_the_answer_without_the_url(void **state)
+{
+    static const struct {
+        enum receiver_format format;
+        const char *lines[4];
+        const char *fault; /* NULL = delivered */
+    } ROWS[] = {
+        {FORMAT_HEARTBEAT, {"OK", "0 200"}, NULL},
+        {FORMAT_HEARTBEAT, {"OK (not found)", "0 200"}, "status 200: \"OK (not found)\""},
+        {FORMAT_JSON, {"0 200", "0 500"}, "status 500: \"0 200\""},
+        {FORMAT_JSON,
+         {"<html>", "<pre>Cannot POST /in%2Fab-SECRET</pre>", "0 404"},
+         ": \"Cannot POST /*/*-*\""},
+        {FORMAT_NTFY, {"p@ss is wrong\xff", "0 401"}, ": \"*@* is wrong?\""},
+        {FORMAT_MAIL,
+         {"220 hello", "535 use an app password", "67 535"},
+         "the login: \"535 use an app password\""},
+        {FORMAT_JSON, {NULL}, "curl has not run"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(ROWS); i++) {
+        const struct receiver r = {.format = ROWS[i].format,
+                                   .url = "https://me:p%40ss@host/in/ab-SECRET"};
+        struct reply reply = {.receiver = &r};
+        char fault[REPLY_FAULT_MAX];
+
+        for (const char *const *line = ROWS[i].lines; *line != NULL; line++) {
+            reply_take_line(&reply, *line);
+        }
+        assert_int_equal(reply_is_good(&reply, fault), ROWS[i].fault == NULL);
+        if (ROWS[i].fault != NULL && strstr(fault, ROWS[i].fault) == NULL) {
+            fail_msg("row %zu: %s", i, fault);
+        }
     }
 }
 
@@ -115,7 +193,7 @@ expect(struct ledger *ledger, int from_s, int to_s, const char *wanted)
     char seen[200] = "";
 
     for (int s = from_s; s < to_s; s++) {
-        const struct ledger_look look = {findings, T0_MS + s * 1000LL, could_see, NULL};
+        const struct ledger_look look = {findings, T0_MS + s * 1000LL, could_see, NULL, false};
         json_t *news = ledger_news(ledger, &look);
 
         if (news != NULL) {
@@ -142,7 +220,8 @@ an_incident_is_told_once_daily_and_at_its_end(void **state)
     (void)state;
     findings = json_array();
     (void)begin("lost", "critical", 0, 30);
-    (void)begin("not_ready", "problem", 0, 600);
+    (void)begin("lags", "warning", 0, 300);
+    (void)begin("restart_pending", "warning", 0, 200000);
     (void)json_object_set_new(begin("muted", "critical", 0, 5), "muted_until", json_string("x"));
     (void)json_object_set_new(begin("planned", "note", 0, 200000), "is_planned", json_true());
     expect(&ledger, 0, 700, "30:2/0/0 ");
@@ -180,6 +259,35 @@ what_is_short_or_flaps_is_no_news(void **state)
     }
     ledger_free(&ledger);
     json_decref(findings);
+}
+
+static void
+a_consequence_is_news_only_if_it_outlasts_its_cause(void **state)
+{
+    (void)state;
+    for (int heals = 0; heals < 2; heals++) {
+        struct ledger ledger = {0};
+
+        findings = json_array();
+        (void)begin("lost", "critical", 0, 30);
+        json_t *gateway = begin("gateway", "problem", 0, 60);
+
+        (void)json_object_set_new(gateway, "cause", json_string("lost"));
+        expect(&ledger, 0, 100, "30:2/0/0 ");
+        (void)json_object_set_new(begin("later", "problem", 100, 5), "cause", json_string("lost"));
+        expect(&ledger, 100, 900, "");
+        (void)json_array_remove(findings, 2);
+        (void)json_array_remove(findings, 0);
+        (void)json_object_del(gateway, "cause");
+        (void)json_object_set_new(gateway, "uncovered_ms", json_integer(T0_MS + 900000));
+        expect(&ledger, 900, 940, "");
+        if (heals) {
+            (void)json_array_clear(findings);
+        }
+        expect(&ledger, 940, 2000, heals ? "955:0/0/2 " : "960:1/0/1 ");
+        ledger_free(&ledger);
+        json_decref(findings);
+    }
 }
 
 /* ---- messages ---- */
@@ -237,6 +345,10 @@ main(void)
         cmocka_unit_test(a_bad_line_is_named_without_its_token_and_the_others_count),
         cmocka_unit_test(an_incident_is_told_once_daily_and_at_its_end),
         cmocka_unit_test(what_is_short_or_flaps_is_no_news),
+        cmocka_unit_test(a_part_without_effect_is_named_and_silences_nobody),
+        cmocka_unit_test(a_login_is_escaped_for_curl),
+        cmocka_unit_test(a_failure_quotes_the_answer_without_the_url),
+        cmocka_unit_test(a_consequence_is_news_only_if_it_outlasts_its_cause),
         cmocka_unit_test(a_message_keeps_its_limit_and_stays_text),
     };
 

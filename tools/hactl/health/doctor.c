@@ -113,20 +113,43 @@ find_lines(struct doctor *d, enum verdict verdict, void (*render)(const json_t *
     free(text);
 }
 
+/* The advice of a consequence would mislead while its cause holds. To be freed. */
+static char *
+say_to_do(const struct doctor *d, const json_t *f)
+{
+    const json_t *all = json_object_get(d->picture, "findings");
+
+    for (size_t i = 0; i < json_array_size(all) && picture_text(f, "cause")[0] != 0; i++) {
+        const json_t *cause = json_array_get(all, i);
+        char *text = NULL;
+
+        if (strcmp(picture_text(cause, "id"), picture_text(f, "cause")) == 0) {
+            REQUIRE(asprintf(&text, "Remove its cause: %s", picture_word(cause, "text")) >= 0,
+                    "there is memory");
+            return text;
+        }
+    }
+    return findings_say_to_do(f);
+}
+
 static void
 take_finding(struct doctor *d, const json_t *f)
 {
     const char *severity = picture_text(f, "severity");
     const char *see = picture_text(f, "see");
-    char *to_do = findings_say_to_do(f);
+    char *to_do = say_to_do(d, f);
     const size_t len = strlen(to_do);
+    /* As in the status. The verdict stays PROBLEM, which is what scripts look for. */
+    const bool is_called_critical =
+        strcmp(severity, "critical") == 0 && picture_text(f, "label")[0] != 0;
 
     d->topic = picture_word(f, "topic");
     find(d,
          strcmp(severity, "note") == 0      ? NOTE
          : strcmp(severity, "warning") == 0 ? WARNING
                                             : PROBLEM,
-         "%s%s%s%s%s",
+         "%s%s%s%s%s%s",
+         is_called_critical ? "Critical: " : "",
          picture_word(f, "text"),
          len > 0 ? ". What to do: " : "",
          to_do,
@@ -137,6 +160,8 @@ take_finding(struct doctor *d, const json_t *f)
     json_t *entry = json_array_get(d->findings, json_array_size(d->findings) - 1);
 
     (void)json_object_set(entry, "code", json_object_get(f, "code"));
+    (void)json_object_set(entry, "severity", json_object_get(f, "severity"));
+    (void)json_object_set(entry, "cause", json_object_get(f, "cause"));
     free(to_do);
 }
 

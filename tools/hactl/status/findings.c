@@ -198,7 +198,10 @@ findings_print(const struct context *c,
 
     json_array_foreach(findings, i, finding)
     {
-        if (finding != first && strcmp(picture_text(finding, "severity"), "note") != 0 &&
+        const bool is_hidden = picture_text(finding, "cause")[0] != 0 && !c->options.is_verbose;
+
+        if (finding != first && !is_hidden &&
+            strcmp(picture_text(finding, "severity"), "note") != 0 &&
             !picture_bool(finding, "has_advice") && !picture_bool(finding, "is_unready")) {
             (void)json_array_append(shown, finding);
         }

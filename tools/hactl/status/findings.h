@@ -16,8 +16,8 @@ char *findings_say_to_do(const json_t *finding);
 /* The finding that stops writes, as the first line of the status. */
 void findings_print_first(const struct context *c, const json_t *best, const json_t *finding);
 
-/* Those that the lines above the table do not say, without the notes. Neighbours that need the same
- * get one piece of advice. `first` may be NULL. */
+/* Those that the lines above the table do not say, without the notes, and with consequences only
+ * under --verbose. Neighbours that need the same get one piece of advice. `first` may be NULL. */
 void findings_print(const struct context *c,
                     const json_t *best,
                     const json_t *findings,
