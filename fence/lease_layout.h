@@ -31,12 +31,24 @@
 #else
 #define LEASE_PAGE_VERSION 2
 #endif
-#define LEASE_PAGE_SIZE 384      /* that this program writes */
+#define LEASE_PAGE_SIZE 3048     /* that this program writes */
 #define LEASE_PAGE_SIZE_MIN 192  /* that any program wrote */
 #define LEASE_PAGE_SIZE_MAX 4096 /* that any program will write: one page of memory */
 #define LEASE_WRITER_MAX 24
 #define LEASE_STANDBYS_MAX 23
 #define LEASE_BOOT_ID_MAX 40 /* 36 characters and zeros */
+#define LEASE_ROOMS_MAX 33
+#define LEASE_NAME_MAX 48
+
+/* The disk of a standby that runs. `free_bytes` is written last and read first, because a figure
+ * with older positions would count some writes twice. */
+struct lease_room {
+    uint64_t free_bytes;   /* 0 = not known */
+    uint64_t received_lsn; /* when that was measured, as is the next */
+    uint64_t replayed_lsn;
+    uint64_t is_synchronous;
+    char name[LEASE_NAME_MAX]; /* for people */
+};
 
 struct lease_layout {
     uint64_t magic;
@@ -61,6 +73,14 @@ struct lease_layout {
     /* While is_synchronous: so many of these standbys must have confirmed; 0 = any one. */
     uint64_t n_must_confirm;
     uint64_t standbys[LEASE_STANDBYS_MAX]; /* lease_slot_digest() of each; 0 = a free place */
+
+    /* Nothing below decides who may acknowledge. */
+    uint64_t rooms_until_boot_ns; /* from then on `rooms` is too old */
+    uint64_t n_rooms_needed;      /* commits stop unless so many synchronous standbys run */
+    /* To struct pulse_directory: its question in the upper half. The lower half is 0, or 1 + the
+     * place in `rooms` of a standby that lacks the directory. */
+    uint64_t directory_answer;
+    struct lease_room rooms[LEASE_ROOMS_MAX];
 };
 
 _Static_assert(sizeof(struct lease_layout) == LEASE_PAGE_SIZE, "size of the lease page");

@@ -182,6 +182,38 @@ lease_page_set_standbys(struct lease_page *page,
 }
 
 void
+lease_page_set_rooms(struct lease_page *page,
+                     const struct lease_room rooms[LEASE_ROOMS_MAX],
+                     uint32_t n_needed,
+                     struct mono until)
+{
+    REQUIRE(page->at != NULL, "the page was created");
+    for (size_t i = 0; i < LEASE_ROOMS_MAX; i++) {
+        struct lease_room *room = &page->at->rooms[i];
+
+        if (memcmp(room, &rooms[i], sizeof *room) == 0) {
+            continue;
+        }
+        if (rooms[i].free_bytes != 0) { /* a reader may still have the former figure */
+            word_store(&room->received_lsn, rooms[i].received_lsn);
+            word_store(&room->replayed_lsn, rooms[i].replayed_lsn);
+        }
+        memcpy(room->name, rooms[i].name, sizeof room->name);
+        word_store(&room->is_synchronous, rooms[i].is_synchronous);
+        word_store(&room->free_bytes, rooms[i].free_bytes);
+    }
+    word_store(&page->at->n_rooms_needed, n_needed);
+    word_store(&page->at->rooms_until_boot_ns, (uint64_t)(until.ms * NS_PER_MS));
+}
+
+void
+lease_page_answer_directory(struct lease_page *page, uint32_t question, int lacking)
+{
+    REQUIRE(page->at != NULL, "the page was created");
+    word_store(&page->at->directory_answer, (uint64_t)question << 32 | (uint32_t)(lacking + 1));
+}
+
+void
 lease_page_set_lapse(struct lease_page *page, uint32_t ms)
 {
     REQUIRE(page->at != NULL, "the page was created");

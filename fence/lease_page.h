@@ -24,6 +24,7 @@
 
 #include "base/err.h"
 #include "base/mono.h"
+#include "fence/lease_layout.h"
 
 struct lease_layout;
 
@@ -81,5 +82,13 @@ void lease_page_close(struct lease_page *page);
  * both versions and what to do. Reads the whole file.
  */
 int lease_page_check_reader(const char *path, struct err *err) HA_MUST_CHECK;
+
+void lease_page_set_rooms(struct lease_page *page,
+                          const struct lease_room rooms[LEASE_ROOMS_MAX],
+                          uint32_t n_needed,
+                          struct mono until);
+
+/* `lacking` is a place in the rooms, or -1 if no standby lacks the directory. */
+void lease_page_answer_directory(struct lease_page *page, uint32_t question, int lacking);
 
 #endif

@@ -36,6 +36,8 @@
 #define PULSE_LEAST_COUNT 5
 #define PULSE_SENDERS_MAX 16
 #define PULSE_SLOT_MAX 64
+#define PULSE_NAME_MAX 64
+#define PULSE_DIRECTORY_MAX 200
 
 /* State of the WAL receiver. */
 enum pulse_receiver {
@@ -133,6 +135,34 @@ struct pulse_reads {
     uint64_t n_unchecked;
 };
 
+/* What the reserve means for a primary's statements (base/reserve.h). */
+enum pulse_room_stage {
+    PULSE_ROOM_PLENTY = 0, /* or there is no reserve */
+    PULSE_ROOM_LEAN,
+    PULSE_ROOM_NO_LARGE,
+    PULSE_ROOM_NO_ROWS,
+    PULSE_ROOM_UNWATCHED, /* the module cannot see files grow in this build of PostgreSQL */
+};
+
+struct pulse_room {
+    uint32_t stage;     /* enum pulse_room_stage */
+    int32_t disk;       /* that decides it: a place in the lease page's `rooms`; -1 = the own */
+    uint64_t failed_ns; /* when a statement last failed for want of room; 0 = none has */
+    char failed_in[PULSE_NAME_MAX]; /* its database */
+};
+
+/* CREATE TABLESPACE waits to hear whether the standbys have this directory. */
+struct pulse_directory {
+    uint64_t question; /* a number of 32 bits for the answer; 0 = nobody waits */
+    char path[PULSE_DIRECTORY_MAX];
+};
+
+/* The role that has the most sessions on a primary. */
+struct pulse_sessions {
+    uint64_t n;
+    char role[PULSE_NAME_MAX];
+};
+
 struct pulse {
     uint64_t beats;    /* counts up with every page that is written */
     uint64_t began_ns; /* all below was looked at after this moment */
@@ -185,6 +215,10 @@ struct pulse {
     uint64_t awaits_replay; /* primary: some commit waits under remote_apply */
 
     struct pulse_reads reads;
+
+    struct pulse_room room;
+    struct pulse_directory directory;
+    struct pulse_sessions sessions;
 };
 
 /* The byte with which the agent asks for a beat. */

@@ -11,6 +11,7 @@
 #include "agent/config/config_site.h"
 #include "base/envfile.h"
 #include "base/names.h"
+#include "base/reserve.h"
 #include "base/system/address.h"
 #include "base/system/small_file.h"
 #include "base/text.h"
@@ -207,6 +208,30 @@ read_clone_from(struct config *out, struct err *err)
         return HA_OK;
     }
     return config_parse_address("HA_CLONE_FROM", value, core->clone_from, err);
+}
+
+static int
+read_statement_reserve(struct config *out, struct err *err)
+{
+    static const struct config_variable SIZE = {.name = "HA_STATEMENT_RESERVE",
+                                                .type = VARIABLE_BYTES};
+    const struct variable_field field = {.size = sizeof(uint64_t)};
+    const char *value = config_env(SIZE.name);
+    const bool is_auto = value != NULL && strcmp(value, "auto") == 0;
+    uint64_t bytes = 0;
+
+    if (value != NULL && !is_auto && strcmp(value, "off") != 0 &&
+        (variable_read(&SIZE, value, &bytes, field, NULL, err) != HA_OK ||
+         (bytes != 0 && bytes < 128U << 20))) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "%s=%s: allowed: auto, off, or at least 128MB, as a whole number with MB or "
+                       "GB",
+                       SIZE.name,
+                       value);
+    }
+    out->core.statement_reserve = is_auto ? RESERVE_AUTO : (int32_t)(bytes >> 20);
+    return HA_OK;
 }
 
 /* The default depends on the cluster's origin, which only the core knows. */

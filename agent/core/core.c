@@ -12,6 +12,7 @@
 #include "agent/core/failover/rules_consent.h"
 #include "agent/core/gateway/rules_gateway.h"
 #include "agent/core/health/rules_heal.h"
+#include "agent/core/health/rules_room.h"
 #include "agent/core/health/rules_scrub.h"
 #include "agent/core/health/rules_sick.h"
 #include "agent/core/health/rules_state_disk.h"
@@ -307,7 +308,8 @@ on_request(struct core *core, struct effect_list *fx, const struct event *event)
         rebuild_on_request(core, fx, event->request.token);
         return;
     }
-    if (event->request.type == REQUEST_SCRUB || event->request.type == REQUEST_SCRUB_CANCEL) {
+    if (event->request.type == REQUEST_SCRUB || event->request.type == REQUEST_SCRUB_CANCEL ||
+        event->request.type == REQUEST_SCRUB_ORPHANS) {
         scrub_on_request(core, fx, event);
         return;
     }
@@ -355,7 +357,7 @@ static void
 on_probe(struct core *core, const struct pg_probe *probe)
 {
     if (core->pg.run == PG_RUN_UP) {
-        health_note(&core->health, probe, core->config.disk_reserve, core->now);
+        health_note(&core->health, probe, room_low_bytes(core, probe->total_bytes), core->now);
     }
 }
 
@@ -476,6 +478,7 @@ decide_step(struct core *core, const struct event *event, struct effect_list *fx
     /* The order matters: docs/internals/architecture.md, "One step". */
     links_watch(core);
     rules_health(core, fx);
+    rules_room(core, fx);
     rules_fence(core, fx);
     rules_ending(core, fx);
     rules_lease(core, fx);

@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "agent/core/health/rules_room.h"
 #include "agent/core/health/unreachable.h"
 #include "agent/core/lease/short_lease.h"
 #include "agent/core/membership/links.h"
@@ -191,6 +192,7 @@ fill(const struct core *core, struct status *st)
     st->n_stuck = core->health.host.n_stuck;
     st->commit_us = core->health.server.took_us;
     st->disk_free = core->health.host.free_bytes;
+    room_put_status(core, st);
     st->is_state_disk_low = core->state_disk.is_low;
     st->rule = core->rule;
     st->pg = core->pg;

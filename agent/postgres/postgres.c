@@ -45,6 +45,7 @@
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/process/pg_tool.h"
 #include "agent/postgres/process/pg_work.h"
+#include "agent/postgres/replication/pg_lean.h"
 #include "agent/postgres/replication/pg_logical.h"
 #include "agent/postgres/replication/pg_prewarm.h"
 #include "agent/postgres/replication/pg_slots.h"
@@ -156,8 +157,10 @@ static const struct pg_part PARTS[] = {
     {.open = pg_archiver_open, .on_look = pg_archiver_on_look, .yields_to_clients = true, .stop = pg_archiver_stop, .close = pg_archiver_close},
     {.open_files = pg_collector_open, .start = pg_collector_start, .close = pg_collector_close,
      .add_defaults = pg_collector_add_defaults},
-    {.open_files = pg_notes_open, .start = pg_notes_start, .close = pg_notes_close},
+    {.open_files = pg_notes_open, .start = pg_notes_start, .on_look = pg_notes_on_look, .close = pg_notes_close},
     {.open = pg_slots_open, .on_look = pg_slots_on_look, .yields_to_clients = true, .stop = pg_slots_stop, .close = pg_slots_close},
+    {.init = pg_lean_init, .open = pg_lean_open, .on_look = pg_lean_on_look, .yields_to_clients = true, .close = pg_lean_close,
+     .add_defaults = pg_lean_add_defaults},
     {.open = pg_logical_open, .on_look = pg_logical_on_look, .stop = pg_logical_stop, .close = pg_logical_close,
      .add_defaults = pg_logical_add_defaults, .add_settings = pg_logical_add_settings},
     {.init = pg_refused_init, .start = pg_refused_start, .on_look = pg_refused_on_look, .free = pg_refused_free},
@@ -430,6 +433,10 @@ postgres_tune(struct postgres *pg, const struct postgres_config *config)
 {
     pg->config.sick_ms = config->sick_ms;
     pg->config.variables = config->variables;
+    if (pg->config.statement_reserve != config->statement_reserve) {
+        pg->config.statement_reserve = config->statement_reserve;
+        pg_settings_renew(pg);
+    }
     if (strcmp(pg->config.client_networks, config->client_networks) != 0) {
         (void)snprintf(pg->networks, sizeof pg->networks, "%s", config->client_networks);
         pg->config.client_networks = pg->networks;
@@ -542,9 +549,15 @@ postgres_discard(struct postgres *pg)
 void
 postgres_release_ballast(struct postgres *pg)
 {
-    const bool is_gone = pg_probe_host_release(pg->config.pgdata);
+    const bool is_gone = pg_probe_host_release(pg->config.pgdata, 0);
 
     pg_log(pg, LOG_LEVEL_INFO, "ballast", "%s", is_gone ? "removed" : "there was none");
+}
+
+void
+postgres_check_directory(struct postgres *pg, uint32_t question, const char *path)
+{
+    pg_canary_check_directory(pg, question, path);
 }
 
 void

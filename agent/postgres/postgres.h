@@ -129,6 +129,9 @@ void postgres_discard(struct postgres *pg);
 /* Removes the file that keeps room on its disk; it is made anew when there is plenty of it. */
 void postgres_release_ballast(struct postgres *pg);
 
+/* Could a tablespace lie there? The next probes of the host have the answer. */
+void postgres_check_directory(struct postgres *pg, uint32_t question, const char *path);
+
 /* A primary looks at the replication role once more, and puts right what keeps it out. */
 void postgres_check_roles(struct postgres *pg);
 

@@ -23,6 +23,7 @@
 #include "agent/shell/http/stream.h"
 #include "agent/shell/http/watch.h"
 #include "agent/shell/journal.h"
+#include "agent/shell/room.h"
 #include "agent/shell/schedule.h"
 #include "agent/shell/settings/document_edit.h"
 #include "base/memory.h"
@@ -513,6 +514,7 @@ static void (*const TABLE[EFFECT_TYPE_COUNT])(struct agent *, const struct effec
     [EFFECT_LEASE] = run_lease,
     [EFFECT_LEASE_WAIT] = run_lease_wait,
     [EFFECT_GUARANTEE] = run_guarantee,
+    [EFFECT_ROOM] = room_run_effect,
     [EFFECT_PG] = run_pg,
     [EFFECT_PG_KILL] = run_pg_kill,
     [EFFECT_PG_WATCH] = run_pg_watch,

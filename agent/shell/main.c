@@ -34,6 +34,7 @@
 #include "agent/shell/membership/self.h"
 #include "agent/shell/membership/self_search.h"
 #include "agent/shell/place.h"
+#include "agent/shell/room.h"
 #include "agent/shell/settings/document_consumers.h"
 #include "agent/shell/stall.h"
 #include "base/level.h"
@@ -42,6 +43,7 @@
 #include "store/disk/durable.h"
 #include "store/disk/first_release.h"
 #include "store/disk/lock.h"
+#include "store/disk/reserve_file.h"
 #include "store/state/voters.h"
 
 #define LOCK_WAIT_MS 60000 /* a task before this one may need its grace period to stop */
@@ -196,6 +198,8 @@ random_u64(void)
 static int
 load_memory(struct agent *agent, struct durable *durable, struct err *err)
 {
+    reserve_file_place(agent->config.state_dir);
+    reserve_file_make_room();
     int rc = first_release_convert(fs_posix(), agent->config.state_dir, err);
 
     if (rc == HA_OK) {
@@ -229,8 +233,11 @@ start_core(struct agent *agent, struct err *err)
     static struct state remembered;
     struct durable durable;
     uint64_t index = 0;
-    int rc = load_memory(agent, &durable, err);
+    int rc = room_check_start(agent, err);
 
+    if (rc == HA_OK) {
+        rc = load_memory(agent, &durable, err);
+    }
     if (rc == HA_OK) {
         rc = cluster_file_load(&agent->config, &durable, err);
     }
@@ -305,6 +312,7 @@ postgres_config_of(const struct config *c)
         .guardian = c->guardian,
         .upgrade_program = c->upgrade_program,
         .sick_ms = c->core.sick_ms,
+        .statement_reserve = c->core.statement_reserve,
         .disk_reserve = c->core.disk_reserve,
         .backup_program = c->backup.program,
         .backup_repository = c->backup.repository,

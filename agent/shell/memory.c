@@ -11,6 +11,7 @@
 #include "agent/shell/http/audit.h"
 #include "base/system/beat_timers.h"
 #include "store/disk/durable.h"
+#include "store/disk/reserve_file.h"
 
 #define SPACE_EVERY_MS 1000
 
@@ -87,6 +88,7 @@ measure_in_pool(void *data)
     struct agent *agent = data;
     struct statvfs fs;
 
+    reserve_file_keep();
     agent->space_total_bytes = 0;
     if (statvfs(agent->config.state_dir, &fs) == 0) {
         agent->space_free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;

@@ -4,7 +4,8 @@ MODULE_big = ha_fence
 OBJS = ha_fence.o gate.o commit.o canary.o changes.o logins.o output.o owned.o process.o pulse.o \
 	asker.o fresh.o input.o messages.o newest.o obstacles.o pooled.o replay.o replicator.o \
 	standbys.o subscriptions.o settings.o worker.o idle_slots.o notes.o admission.o refusals.o \
-	pooling.o kept_settings.o described.o hints.o senders.o lease_view.o lease_host.o
+	pooling.o kept_settings.o described.o hints.o senders.o imports.o room.o room_files.o \
+	room_statements.o room_wal.o sessions.o tablespaces.o room_rule.o lease_view.o lease_host.o
 EXTENSION = ha_fence
 DATA = ha_fence--1.0.sql
 EXTRA_CLEAN = ha_fence.control

@@ -22,6 +22,8 @@
 #include "fence/ha_fence/asker.h"
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/newest.h"
+#include "fence/ha_fence/room.h"
+#include "fence/ha_fence/sessions.h"
 
 #define EVERY_MS 1000
 
@@ -71,6 +73,8 @@ ha_fence_canary(Datum arg)
             write_and_flush();
         }
         look_at_checkpoint(fence_newest_timeline());
+        fence_room_survey();
+        fence_sessions_count();
         fence_process_wait(EVERY_MS, -1);
     }
 }

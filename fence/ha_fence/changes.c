@@ -15,6 +15,7 @@
 
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/pooled.h"
+#include "fence/ha_fence/tablespaces.h"
 
 static ProcessUtility_hook_type prev_process_utility = NULL;
 static bool has_changed_access = false;
@@ -121,6 +122,7 @@ changes_process_utility(PlannedStmt *stmt,
     if (!IsA(stmt->utilityStmt, TransactionStmt)) {
         note(stmt->utilityStmt, text);
         fence_end_pooled(stmt->utilityStmt);
+        fence_tablespace_check(stmt->utilityStmt);
     }
 #if PG_VERSION_NUM >= 140000
     next(stmt, text, is_read_only_tree, context, params, env, dest, completion);

@@ -22,6 +22,10 @@
 #include "fence/ha_fence/pooling.h"
 #include "fence/ha_fence/refusals.h"
 #include "fence/ha_fence/replicator.h"
+#include "fence/ha_fence/room.h"
+#include "fence/ha_fence/room_files.h"
+#include "fence/ha_fence/room_statements.h"
+#include "fence/ha_fence/sessions.h"
 #include "fence/ha_fence/subscriptions.h"
 
 PG_MODULE_MAGIC;
@@ -132,6 +136,7 @@ _PG_init(void)
     fence_init_newest();
     fence_init_asker();
     fence_init_fresh(); /* after the replicator, whose login it asks about */
+    fence_init_room(fence_init_room_files());
     define_settings();
     fence_init_notes();
     fence_init_gate();
@@ -140,6 +145,8 @@ _PG_init(void)
     fence_init_pooling();
     fence_init_refusals();
     fence_init_senders();
+    fence_init_sessions();
+    fence_init_room_statements();
     fence_init_logins(); /* before the output: it is out of the way again when that begins */
     if (!fence_is_off) {
         fence_init_commit();

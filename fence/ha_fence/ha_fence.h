@@ -43,6 +43,10 @@ struct fence_shared {
     /* standbys.c */
     uint64_t past_fork_lsn; /* the first position behind this timeline's fork; 0 = not read */
     uint64_t past_fork[64]; /* digests of the slots whose standbys have replayed so far */
+
+    struct pulse_room room;           /* room.c */
+    struct pulse_directory directory; /* tablespaces.c */
+    struct pulse_sessions sessions;   /* sessions.c */
 };
 
 /* PostgreSQL calls none of these by name, so they are reached without a table. */

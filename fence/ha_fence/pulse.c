@@ -36,6 +36,7 @@
 #include "fence/ha_fence/settings.h"
 #include "fence/ha_fence/slot_owner.h"
 #include "fence/ha_fence/standbys.h"
+#include "fence/ha_fence/tablespaces.h"
 #include "fence/pulse_layout.h"
 
 #ifndef HAWSER_VERSION /* built by fence/ha_fence/Makefile */
@@ -346,6 +347,9 @@ fence_pulse_beat(void)
     look_for_monitors(&p->about);
     p->changes = fence_shared->changes;
     p->reads = fence_fresh_look();
+    p->room = fence_shared->room;
+    p->sessions = fence_shared->sessions;
+    fence_tablespace_tell(&p->directory);
     fence_settings_tell(page_fd, p);
     page.sum = pulse_sum(&page, sizeof page);
     /* In memory, and in one piece: a reader that comes in between finds a wrong sum. */

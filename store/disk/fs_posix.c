@@ -8,6 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "store/disk/reserve_file.h"
+
 #define FILE_MODE 0600
 
 /* The code of an errno, and a text that names the operation and the file (NULL: an open one). */
@@ -38,7 +40,7 @@ open_retry(const char *path, int flags)
 
     do {
         fd = open(path, flags, FILE_MODE);
-    } while (fd < 0 && errno == EINTR);
+    } while (fd < 0 && (errno == EINTR || reserve_file_helps()));
     return fd;
 }
 
@@ -120,7 +122,7 @@ posix_write_at(
     while (done < len) {
         const ssize_t n = pwrite(file, from + done, len - done, (off_t)(offset + done));
 
-        if (n < 0 && errno == EINTR) {
+        if (n < 0 && (errno == EINTR || reserve_file_helps())) {
             continue;
         }
         if (n < 0) {

@@ -85,6 +85,7 @@ unit_tests = {
   # The tests of the lease bring a clock of their own.
   'fence/lease_page': [lease_dep, declare_dependency(link_args: '-Wl,--wrap=clock_gettime')],
   'fence/pulse_page': [lease_dep],
+  'fence/room_rule': [lease_dep],
   'habackup/backup_catalog': [habackup_catalog_dep],
   'hactl/advice': [api_dep, hactl_dep],
   'hactl/hactl': [hactl_dep, net_dep, threads, golden_dep],

@@ -79,6 +79,8 @@ SUITES = {
                    is_on_debian_13=True),
     "findings": Suite("cluster/findings", "the status is green only while writes work; "
                       "notifications", "default", is_on_debian_13=True),
+    "accidents": Suite("cluster/accidents", "one statement cannot take the cluster down", "default",
+                       is_on_debian_13=True, weight=3),
     "rejoin": Suite("cluster/rejoin",
                     "every member comes back by itself: rewind, copy, tablespaces", "default"),
     "integration": Suite("cluster/integration", "real agents with real PostgreSQL", "default",

@@ -273,7 +273,7 @@ class Node:
         readers = [n.ip for n in lab.nodes if n.is_reader]
         if readers:
             env["READER_IPS"] = ",".join(readers)
-        env.update(lab.env)
+        env.update(shipped.without_later_settings(self.haagent, lab.env))
         env.update(self.env)
         if "PRIMARY_IP" in self.env and "REPLICAS_IP" not in self.env:
             env["REPLICAS_IP"] = ",".join(n.ip for n in others if n.ip != env["PRIMARY_IP"])

@@ -45,3 +45,15 @@ def _unknown_to(agent: str) -> frozenset[str]:
 def known_to(agent: str, values: dict[str, str]) -> dict[str, str]:
     """The agent of an earlier release refuses the variables that have come since."""
     return {name: value for name, value in values.items() if name not in _unknown_to(agent)}
+
+
+@functools.cache
+def _later_settings(agent: str) -> frozenset[str]:
+    program = Path(agent).read_bytes() if Path(agent).is_file() else b""
+    return frozenset(name for name in starting()
+                     if b"HA_SHORT_LEASE_MS" in program and name.encode() not in program)
+
+
+def without_later_settings(agent: str, values: dict[str, str]) -> dict[str, str]:
+    """A release's new installation lacks the starting settings that came after it."""
+    return {name: value for name, value in values.items() if name not in _later_settings(agent)}

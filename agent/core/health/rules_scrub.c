@@ -188,8 +188,9 @@ owes_checkpoint(const struct core *core)
 static bool
 is_same_wish(const struct scrub_wish *a, const struct scrub_wish *b)
 {
-    return a->order == b->order && a->makes_checkpoint == b->makes_checkpoint &&
-           a->keeps_data == b->keeps_data && strcmp(a->reference, b->reference) == 0;
+    return a->order == b->order && a->removes_orphans == b->removes_orphans &&
+           a->makes_checkpoint == b->makes_checkpoint && a->keeps_data == b->keeps_data &&
+           strcmp(a->reference, b->reference) == 0;
 }
 
 void
@@ -201,6 +202,7 @@ scrub_step(struct core *core, struct effect_list *fx)
     note_end(core);
     s->need = (uint8_t)need_of(core);
     s->turn = next_turn(core);
+    wish.removes_orphans = s->is_asked && s->removes_orphans;
     wish.makes_checkpoint = owes_checkpoint(core);
     if (s->need != SCRUB_NEED_NONE) {
         order(core, &wish);
@@ -222,7 +224,8 @@ scrub_on_request(struct core *core, struct effect_list *fx, const struct event *
     } else if (core_self(core) == NULL) {
         (void)reason_refuse(&err, REASON_NO_CLUSTER, "this agent belongs to no cluster yet");
     } else {
-        s->is_asked = event->request.type == REQUEST_SCRUB;
+        s->is_asked = event->request.type != REQUEST_SCRUB_CANCEL;
+        s->removes_orphans = event->request.type == REQUEST_SCRUB_ORPHANS;
         s->canceled_until = mono_add(core->now, s->is_asked ? 0 : CANCEL_MS);
     }
     effect_reply(fx, event->request.token, &err);

@@ -11,7 +11,7 @@
 
 void scrub_step(struct core *core, struct effect_list *fx);
 
-/* REQUEST_SCRUB or REQUEST_SCRUB_CANCEL. */
+/* REQUEST_SCRUB, REQUEST_SCRUB_CANCEL or REQUEST_SCRUB_ORPHANS. */
 void scrub_on_request(struct core *core, struct effect_list *fx, const struct event *event);
 
 #endif

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/health/rules_room.h"
 #include "agent/core/health/unreachable.h"
 #include "agent/core/io/health.h"
 #include "agent/core/replication/sound.h"
@@ -134,6 +135,11 @@ reason_to_stay(const struct core *core)
     }
     if (!core_fails_over_on_crash(core)) {
         return "HA_ON_CRASH=restart allows no failover";
+    }
+    /* Standbys repeat whatever a statement writes. A switchover that has begun goes on. */
+    if (core->sick.verdict == HEALTH_DISK_LOW && !core->health.host.has_no_inodes &&
+        core->state.handover == 0 && !room_is_elsewhere(core)) {
+        return "no standby has clearly more room";
     }
     return core_has_successor(core) ? NULL : "nobody can take over";
 }

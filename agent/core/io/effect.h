@@ -34,6 +34,7 @@ enum effect_type {
     EFFECT_LEASE,       /* the lease page: PostgreSQL may acknowledge until `deadline` */
     EFFECT_LEASE_WAIT,  /* the lease page: until when sessions wait for a renewal */
     EFFECT_GUARANTEE,   /* the lease page: whose confirmation a commit needs, from core->sync */
+    EFFECT_ROOM,        /* pass on what is known of other members' disks: rules_room.h */
     EFFECT_PG,          /* begin an operation on PostgreSQL */
     EFFECT_PG_KILL,     /* immediate end of PostgreSQL, whatever it does */
     EFFECT_PG_WATCH,    /* look at it often, or at leisure */

@@ -71,6 +71,7 @@ enum request_type {
     REQUEST_PROMOTE,
     REQUEST_SCRUB, /* of this member's data */
     REQUEST_SCRUB_CANCEL,
+    REQUEST_SCRUB_ORPHANS, /* a scrub that removes the files that belong to no table */
     REQUEST_ACCEPT_DAMAGE, /* this member may become the primary in spite of its damage */
     REQUEST_TYPE_COUNT,
 };

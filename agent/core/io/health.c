@@ -32,12 +32,11 @@ note_server(struct health *h, const struct pg_probe *p, struct mono now)
 static void
 note_host(struct health *h, const struct pg_probe *p, uint64_t reserve, struct mono now)
 {
-    space_note(&h->space, p->free_bytes, p->total_bytes != 0 ? reserve : 0, now);
+    /* The query that has temporary files fails or ends, and their room comes back. */
+    space_note(
+        &h->space, p->free_bytes + p->temporary_bytes, p->total_bytes != 0 ? reserve : 0, now);
     if (p->has_no_inodes) {
         space_note_no_inodes(&h->space, reserve);
-    }
-    if (p->has_made_ballast) { /* the room that it takes is no pace at which the disk fills */
-        h->space.at = (struct mono){0};
     }
     h->host = *p;
     h->host_at = now;
@@ -172,11 +171,8 @@ why_disk_low(const struct health *h, char *out, size_t size)
         (void)snprintf(out, size, "its disk has no inodes left");
         return;
     }
-    (void)snprintf(out,
-                   size,
-                   "its disk has %llu MB left and fills by %llu MB/s",
-                   (unsigned long long)(h->host.free_bytes >> 20),
-                   (unsigned long long)(h->space.fill_per_s >> 20));
+    (void)snprintf(
+        out, size, "its disk has %llu MB left", (unsigned long long)(h->host.free_bytes >> 20));
 }
 
 void

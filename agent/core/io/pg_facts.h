@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "agent/core/io/room_facts.h"
 #include "agent/core/io/scrub_facts.h"
 #include "store/state/state.h"
 
@@ -100,6 +101,7 @@ struct pg_unarchived {
 #define PG_SLOTS_UNCHECKED UINT8_MAX /* it has not compared the slots since its start */
 
 #define PG_PENDING_MAX 64
+#define PG_FATAL_MAX 120
 #define PG_REFUSAL_MAX 69 /* what the text of its rule has room for */
 
 /* What is wrong with the settings of a server; of several, the first one here. */
@@ -171,7 +173,8 @@ struct pg_facts {
     struct pg_unarchived unarchived; /* primary; also once it has stopped */
     struct pg_settings_facts settings;
     struct pg_diverged_facts diverged; /* also while stopped */
-    struct scrub_facts scrub;          /* also while stopped */
+    struct room_facts room;
+    struct scrub_facts scrub; /* also while stopped */
 
     /* Of the own server only; the status message has no place for them: */
     uint64_t work;         /* grows while the processes of an operation do something */

@@ -28,12 +28,14 @@ struct pg_probe {
     bool is_read_only;
     bool has_no_inodes; /* where the data or the WAL are written */
     bool is_tablespace_full;
-    bool has_made_ballast;      /* after it has measured the room */
     bool is_postmaster_stopped; /* by a signal, or in a debugger */
     uint16_t n_stuck;    /* processes of the server that do not run on: stopped, or in one and the
                             same wait for the disk */
     uint64_t free_bytes; /* where WAL is written, for PostgreSQL's user */
     uint64_t total_bytes;
+    uint64_t temporary_bytes; /* of queries on that disk; counted only while little is free */
+    uint32_t question;        /* of the primary, about a directory; 0 = there was none */
+    bool lacks_directory;
 };
 
 #endif

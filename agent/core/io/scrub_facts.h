@@ -39,7 +39,8 @@ enum scrub_order {
 struct scrub_wish {
     uint8_t order;         /* enum scrub_order */
     bool makes_checkpoint; /* for a standby whose scrub waits for one */
-    bool keeps_data;       /* a copy must not remove the damaged data to make room */
+    bool removes_orphans;
+    bool keeps_data; /* a copy must not remove the damaged data to make room */
     /* The member whose files show which pages should be there; "" = none. */
     char reference[HA_ADDRESS_MAX];
 };
@@ -48,7 +49,8 @@ struct scrub_wish {
 struct scrub_facts {
     uint64_t passed_s; /* when these data last passed; 0 = never */
     uint64_t done_bytes;
-    uint64_t total_bytes; /* an estimate; 0 = no scrub has begun */
+    uint64_t total_bytes;  /* an estimate; 0 = no scrub has begun */
+    uint64_t orphan_bytes; /* of the files that belonged to no table in the last pass */
     bool lacks_checksums;
     bool has_read_cache; /* the last pass, because its file system cannot read past the cache */
     bool awaits_checkpoint;

@@ -19,7 +19,6 @@
 struct space {
     struct mono at; /* of the newest observation; {0} = none yet */
     uint64_t free_bytes;
-    uint64_t fill_per_s; /* bytes, between the last two observations */
     bool is_low;
 };
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/core/failover/loss.h"
+#include "agent/core/health/rules_room.h"
 #include "agent/core/replication/rules_slots.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/proposer.h"
@@ -88,6 +89,30 @@ is_too_soon(const struct core *core, bool is_urgent)
     return !mono_reached(core->now, mono_add(g->handover_after, more * HANDOVER_PAUSE_MS));
 }
 
+/* The first of those with clearly more room than a holder whose disk is low; NULL if none has. */
+static const struct candidate *
+first_with_room(const struct core *core,
+                const struct candidate *list,
+                size_t n,
+                const struct candidate *holder)
+{
+    struct candidate roomy[HA_MEMBER_SLOTS];
+
+    if (!holder->is_fresh || holder->status->health != HEALTH_DISK_LOW) {
+        return NULL;
+    }
+    for (size_t i = 0; i < n; i++) {
+        roomy[i] = list[i];
+        if (list[i].unfit == NULL &&
+            !room_is_clearly_more(core, list[i].status, holder->status->disk_free)) {
+            roomy[i].unfit = "it has no more room";
+        }
+    }
+    const struct candidate *first = candidate_first(core, roomy, n, OCCASION_SWITCHOVER);
+
+    return first != NULL ? &list[first - roomy] : NULL;
+}
+
 /* The successor of a holder that leaves; NULL while no switchover can begin. */
 static const struct candidate *
 successor_of(const struct core *core,
@@ -95,8 +120,9 @@ successor_of(const struct core *core,
              size_t n,
              const struct candidate *holder)
 {
-    const struct candidate *to = candidate_first(core, list, n, OCCASION_SWITCHOVER);
+    const struct candidate *to = first_with_room(core, list, n, holder);
 
+    to = to != NULL ? to : candidate_first(core, list, n, OCCASION_SWITCHOVER);
     return to != NULL && candidate_why_not_close(core, holder, to) == NULL ? to : NULL;
 }
 

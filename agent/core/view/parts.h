@@ -257,6 +257,17 @@ struct slots {
     struct mono at;
 };
 
+struct room {
+    struct mono measured_at; /* of the next three; {0} = never */
+    uint64_t free_bytes;     /* 0 = not known */
+    uint64_t received_lsn;
+    uint64_t replayed_lsn;
+    uint64_t positions;  /* changes when the server moves */
+    uint64_t low_lsn;    /* where the WAL was when the disk turned low; 0 = it is not low */
+    struct mono even_at; /* when no standby last had clearly more room */
+    struct mono tell_at;
+};
+
 struct sick {
     uint8_t verdict;   /* enum health_verdict, of this step */
     bool is_leaving;   /* a holder that asks to be relieved */
@@ -302,6 +313,7 @@ struct standstill {
 };
 
 struct scrub {
+    bool removes_orphans;   /* in the scrub that was asked for */
     struct scrub_wish told; /* as agent/postgres was told last */
     uint8_t need;           /* enum scrub_need */
     uint64_t turn;          /* of the holder: the member that may scrub; 0 = none */

@@ -72,19 +72,20 @@ struct core_config {
     uint32_t
         start_ms; /* HA_START_TIMEOUT_MS: a start without progress for so long is ended; 0 = 60 s */
     uint32_t lapse_ms; /* HA_LAPSE_MS: a fenced primary outlives its lease so long; 0 = no fence */
-    uint32_t short_lease_ms; /* HA_SHORT_LEASE_MS; 0 = every lease is as declared */
-    uint64_t disk_reserve;   /* HA_DISK_RESERVE: bytes; 0 = not watched */
-    uint64_t mile_bytes;     /* HA_LAST_MILE; 0 = off */
-    uint32_t mile_ms;        /* HA_LAST_MILE_MS */
-    uint64_t majors;         /* bit N: it can start again with the programs of PostgreSQL N */
-    struct member_key key;   /* own */
-    bool is_joining;         /* HA_JOIN: it founds no cluster */
-    uint64_t cluster_id;     /* that the deployment remembers; 0 = none */
-    bool may_start_over;     /* that cluster counts as gone when all members are empty */
-    bool awaits_move;        /* no state was loaded, and nobody is heard: hactl members move */
-    bool is_standby_of;      /* STANDBY_OF: a cluster without data begins by following */
-    bool has_other_site;     /* that, or HA_OTHER_SITE, has addresses */
-    uint32_t backup_sum;     /* status_fields.def */
+    uint32_t short_lease_ms;   /* HA_SHORT_LEASE_MS; 0 = every lease is as declared */
+    int32_t statement_reserve; /* HA_STATEMENT_RESERVE, as in base/reserve.h */
+    uint64_t disk_reserve;     /* HA_DISK_RESERVE: bytes; 0 = not watched */
+    uint64_t mile_bytes;       /* HA_LAST_MILE; 0 = off */
+    uint32_t mile_ms;          /* HA_LAST_MILE_MS */
+    uint64_t majors;           /* bit N: it can start again with the programs of PostgreSQL N */
+    struct member_key key;     /* own */
+    bool is_joining;           /* HA_JOIN: it founds no cluster */
+    uint64_t cluster_id;       /* that the deployment remembers; 0 = none */
+    bool may_start_over;       /* that cluster counts as gone when all members are empty */
+    bool awaits_move;          /* no state was loaded, and nobody is heard: hactl members move */
+    bool is_standby_of;        /* STANDBY_OF: a cluster without data begins by following */
+    bool has_other_site;       /* that, or HA_OTHER_SITE, has addresses */
+    uint32_t backup_sum;       /* status_fields.def */
     bool is_nofailover;
     bool is_nosync;         /* HA_NOSYNC: no commit waits for this member */
     bool is_noloadbalance;  /* HA_NOLOADBALANCE: no gateway sends reads here */
@@ -200,6 +201,7 @@ struct core {
     struct server server;
     struct health health; /* health.c */
     struct sick sick;
+    struct room room;
     struct unreachable unreachable;
     struct scrub scrub;
     struct heal heal;

@@ -13,6 +13,7 @@
 #include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/common/pg_task.h"
 #include "agent/postgres/process/pg_postmaster.h"
+#include "agent/postgres/settings/pg_settings.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_sql.h"
 
@@ -114,6 +115,9 @@ report(struct postgres *pg, bool fails)
         pg_log(pg, LOG_LEVEL_INFO, "archiver", "WAL archiving works again");
     }
     set_facts(pg, b->n, fails ? b->first : "");
+    if (fails != failed) {
+        pg_settings_renew(pg); /* for archive_timeout */
+    }
 }
 
 static void

@@ -57,10 +57,11 @@ pg_backup_check(const struct postgres *pg, struct err *err)
 }
 
 /* It limits what is lost with the whole cluster. */
+/* While archiving fails, the time limit would only pile up segments that are nearly empty. */
 void
 pg_backup_add_defaults(const struct postgres *pg, struct pg_text *text)
 {
-    if (pg->config.backup_repository[0] != '\0') {
+    if (pg->config.backup_repository[0] != '\0' && pg->facts.archiver_fails_at[0] == '\0') {
         pg_text_add(text, "archive_timeout = 60s\n");
     }
 }

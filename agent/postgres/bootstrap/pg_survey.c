@@ -13,6 +13,7 @@
 #include "agent/postgres/datadir/pg_place.h"
 #include "agent/postgres/datadir/pg_swap.h"
 #include "agent/postgres/datadir/pg_tblspc.h"
+#include "agent/postgres/health/pg_full.h"
 #include "agent/postgres/process/pg_job.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_sql.h"
@@ -146,6 +147,7 @@ pg_survey(struct pg_job *job)
 {
     const struct pg_answer *answer = &job->answer;
 
+    pg_full_make_room(job->pg);
     TRY(pg_job_on_loop(job, open_session, NULL));
     TRY(pg_job_ask(job, TABLESPACES, QUESTION_MS));
     if (answer->rc != HA_OK) {

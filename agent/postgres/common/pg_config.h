@@ -75,6 +75,7 @@ struct postgres_config {
     const char *guardian;        /* path of haguard */
     const char *upgrade_program; /* path of upgrade-job; "" = none */
     unsigned sick_ms;            /* the canary's questions wait a third of it; 0 = no canary */
+    int32_t statement_reserve;   /* as in base/reserve.h */
     uint64_t disk_reserve;       /* size of the ballast; 0 = none */
     uint64_t memory;             /* of the machine that the settings are for; 0 = of this one */
     int inherit_fds[4];          /* locks that the postmaster is to inherit */

@@ -136,21 +136,22 @@ struct postgres {
     struct pg_least *least;         /* pg_least.c */
 
     /* Each of these structs is known to its file alone. */
-    struct pg_hba *hba;                 /* pg_hba.c */
-    struct pg_tls *tls;                 /* pg_tls.c */
-    struct pg_server *server;           /* pg_server.c */
-    struct pg_stop *stop;               /* pg_stop.c */
-    struct pg_restore *restore;         /* pg_restore.c */
-    struct pg_diverged *diverged;       /* pg_diverged.c */
-    struct pg_watch *watch;             /* pg_watch.c */
-    struct pg_unlogged *unlogged;       /* pg_unlogged.c */
-    struct pg_prewarm *prewarm;         /* pg_prewarm.c */
-    struct pg_upkeep *upkeep;           /* pg_upkeep.c */
-    struct pg_upgrade *upgrade;         /* pg_upgrade.c */
-    struct pg_archive *archive;         /* pg_archive.c */
-    struct pg_archiver *archiver;       /* pg_archiver.c */
-    struct pg_backup *backup;           /* pg_backup.c */
-    struct pg_collector *collector;     /* pg_collector.c */
+    struct pg_hba *hba;             /* pg_hba.c */
+    struct pg_tls *tls;             /* pg_tls.c */
+    struct pg_server *server;       /* pg_server.c */
+    struct pg_stop *stop;           /* pg_stop.c */
+    struct pg_restore *restore;     /* pg_restore.c */
+    struct pg_diverged *diverged;   /* pg_diverged.c */
+    struct pg_watch *watch;         /* pg_watch.c */
+    struct pg_unlogged *unlogged;   /* pg_unlogged.c */
+    struct pg_prewarm *prewarm;     /* pg_prewarm.c */
+    struct pg_upkeep *upkeep;       /* pg_upkeep.c */
+    struct pg_upgrade *upgrade;     /* pg_upgrade.c */
+    struct pg_archive *archive;     /* pg_archive.c */
+    struct pg_archiver *archiver;   /* pg_archiver.c */
+    struct pg_backup *backup;       /* pg_backup.c */
+    struct pg_collector *collector; /* pg_collector.c */
+    struct pg_lean *lean;
     struct pg_notes *notes;             /* pg_notes.c */
     struct pg_canary *canary;           /* pg_canary.c */
     struct pg_outlook *outlook;         /* pg_outlook.c */

@@ -9,6 +9,7 @@
 #include <sys/types.h>
 
 #include "agent/core/io/pg_facts.h"
+#include "agent/core/io/room_facts.h"
 #include "agent/postgres/common/pg_limits.h"
 #include "fence/pulse_layout.h"
 
@@ -43,6 +44,7 @@ struct pg_look {
     struct pulse_canary canary;
     struct pulse_changes changes;
     struct pulse_reads reads;
+    struct room_facts room;
     bool are_logins_locked;
     struct pg_replayed replayed;
     uint64_t settings_sum; /* changes with the list that pg_watch_read_settings() reads */

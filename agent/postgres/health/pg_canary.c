@@ -27,6 +27,7 @@
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "base/system/beat_timers.h"
+#include "base/text.h"
 
 #define EVERY_MS 1000
 #define NO_LEASE_STATE "25006"
@@ -328,8 +329,22 @@ look_at_host(struct postgres *pg)
     c->job.is_guarded = pg->config.guardian[0] != '\0';
     c->job.now_ms = uv_now(pg->config.loop);
     c->job.stuck_ms = pg->config.sick_ms < 2 * EVERY_MS ? EVERY_MS : pg->config.sick_ms / 2;
+    c->job.statement_reserve = pg->config.statement_reserve;
     c->job.ballast_bytes = pg->config.disk_reserve;
     pg_task_start(pg, &c->task);
+}
+
+/* The core asks again until the primary has its answer. */
+void
+pg_canary_check_directory(struct postgres *pg, uint32_t question, const char *path)
+{
+    struct pg_canary *c = pg->canary;
+
+    if (!pg_task_is_running(&c->task) && c->job.question != question) {
+        c->job.question = question;
+        (void)text_copy(c->job.directory, sizeof c->job.directory, path);
+        look_at_host(pg);
+    }
 }
 
 /* --- life --- */

@@ -5,6 +5,7 @@
 #define HA_POSTGRES_PG_CANARY_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct postgres;
 
@@ -16,5 +17,8 @@ void pg_canary_close(struct postgres *pg);
 
 bool pg_canary_is_tablespace_full(const struct postgres *pg);
 bool pg_canary_has_no_inodes(const struct postgres *pg);
+
+/* See postgres_check_directory(). */
+void pg_canary_check_directory(struct postgres *pg, uint32_t question, const char *path);
 
 #endif

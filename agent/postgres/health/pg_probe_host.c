@@ -12,6 +12,8 @@
 
 #include "agent/core/io/space.h"
 #include "agent/postgres/common/pg_file.h"
+#include "agent/postgres/datadir/pg_room.h"
+#include "base/reserve.h"
 #include "base/system/proc.h"
 #include "base/system/small_file.h"
 
@@ -73,6 +75,46 @@ look_at_disk(struct pg_probe_job *job)
     job->had_no_inodes = job->probe.has_no_inodes;
 }
 
+/* A query may end while its files are counted, so the disk is measured again. */
+static void
+look_at_temporary_files(struct pg_probe_job *job)
+{
+    struct pg_probe *p = &job->probe;
+    const uint64_t reserve = reserve_bytes(job->statement_reserve, p->total_bytes);
+    char path[PATH_BYTES];
+    struct statvfs fs;
+
+    (void)snprintf(path, sizeof path, "%s/base/pgsql_tmp", job->pgdata);
+    if (p->free_bytes >= ROOM_FOR_BALLAST * job->ballast_bytes + RESERVE_LEAN(reserve)) {
+        return;
+    }
+    const uint64_t bytes = pg_room_of_tree(path, job->dev);
+
+    if (statvfs(path, &fs) == 0 && (uint64_t)fs.f_blocks * fs.f_frsize == p->total_bytes) {
+        const uint64_t free_now = (uint64_t)fs.f_bavail * fs.f_frsize;
+
+        p->temporary_bytes = bytes + (free_now > p->free_bytes ? free_now - p->free_bytes : 0);
+    }
+}
+
+/* Replay changes the directory's mode, which only its owner can. */
+static void
+look_at_asked_directory(struct pg_probe_job *job)
+{
+    struct statvfs fs;
+    struct stat data;
+    struct stat st;
+
+    if (job->directory[0] != '\0' && stat(job->pgdata, &data) == 0) {
+        job->lacks_directory = stat(job->directory, &st) != 0 || !S_ISDIR(st.st_mode) ||
+                               st.st_uid != data.st_uid || statvfs(job->directory, &fs) != 0 ||
+                               (fs.f_flag & ST_RDONLY) != 0;
+        job->directory[0] = '\0';
+    }
+    job->probe.question = job->question;
+    job->probe.lacks_directory = job->lacks_directory;
+}
+
 /* A full one ends no server, so it is no reason to hand over: the standbys have the same data. */
 static void
 look_at_tablespaces(struct pg_probe_job *job)
@@ -119,58 +161,82 @@ ballast_path(const char *pgdata, char path[PATH_BYTES])
     }
 }
 
-bool
-pg_probe_host_release(const char *pgdata)
+/* The directory above PGDATA may be root's. Where pg_wal leads, PostgreSQL's user decides. */
+static int
+open_ballast_dir(const char *pgdata, char path[PATH_BYTES], const char **name, struct stat *data)
 {
-    char path[PATH_BYTES];
-
     ballast_path(pgdata, path);
-    return unlink(path) == 0;
+    if (lstat(pgdata, data) != 0) {
+        return -1;
+    }
+    return pg_file_open_parent(path, path[strlen(pgdata)] == '/' ? data->st_uid : 0, name);
 }
 
 /* PGDATA's owner gets it: pg_rewind reads all that is in pg_wal. */
 static void
-make_ballast(const struct pg_probe_job *job, int dir, const char *name, const struct stat *data)
+make_ballast(off_t bytes, int dir, const char *name, const struct stat *data)
 {
+    (void)unlinkat(dir, name, 0);
     const int fd = openat(dir, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
 
     if (fd < 0) {
         return;
     }
     if ((geteuid() == 0 && fchown(fd, data->st_uid, data->st_gid) != 0) ||
-        posix_fallocate(fd, 0, (off_t)job->ballast_bytes) != 0) {
+        posix_fallocate(fd, 0, bytes) != 0) {
         (void)unlinkat(dir, name, 0);
     }
     (void)close(fd);
 }
 
-static void
-keep_ballast(struct pg_probe_job *job)
+bool
+pg_probe_host_release(const char *pgdata, off_t kept_bytes)
 {
     char path[PATH_BYTES];
     const char *name;
     struct stat data;
     struct stat st;
+    const int dir = open_ballast_dir(pgdata, path, &name, &data);
 
-    if (job->ballast_bytes == 0 || job->probe.total_bytes == 0 || lstat(job->pgdata, &data) != 0) {
-        return;
+    if (dir < 0) {
+        return false;
     }
-    ballast_path(job->pgdata, path);
-    /* The directory above PGDATA may be root's. Where pg_wal leads, PostgreSQL's user decides. */
-    const bool is_in_wal = path[strlen(job->pgdata)] == '/';
-    const int dir = pg_file_open_parent(path, is_in_wal ? data.st_uid : 0, &name);
+    const bool frees = fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+                       st.st_size > kept_bytes && unlinkat(dir, name, 0) == 0;
+
+    if (frees && kept_bytes != 0) {
+        make_ballast(kept_bytes, dir, name, &data);
+    }
+    (void)close(dir);
+    return frees;
+}
+
+/* The ballast must not take the room that statements were just given. */
+static void
+keep_ballast(const struct pg_probe_job *job)
+{
+    const struct pg_probe *p = &job->probe;
+    const uint64_t reserve = reserve_bytes(job->statement_reserve, p->total_bytes);
+    char path[PATH_BYTES];
+    const char *name;
+    struct stat data;
+    struct stat st;
+    const int dir = job->ballast_bytes != 0 && p->total_bytes != 0
+                        ? open_ballast_dir(job->pgdata, path, &name, &data)
+                        : -1;
 
     if (dir < 0) {
         return;
     }
-    if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0) {
+    if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+        (st.st_size != PG_BALLAST_REST || job->ballast_bytes <= PG_BALLAST_REST)) {
         if (geteuid() == 0 && st.st_uid != data.st_uid) { /* an older agent made it */
             (void)!fchownat(dir, name, data.st_uid, data.st_gid, AT_SYMLINK_NOFOLLOW);
         }
-    } else if (!job->probe.is_data_gone && !job->probe.is_read_only && !job->probe.has_no_inodes &&
-               job->probe.free_bytes >= ROOM_FOR_BALLAST * job->ballast_bytes) {
-        make_ballast(job, dir, name, &data);
-        job->probe.has_made_ballast = true;
+    } else if (!p->is_data_gone && !p->is_read_only && !p->has_no_inodes &&
+               p->free_bytes >= ROOM_FOR_BALLAST * job->ballast_bytes &&
+               p->free_bytes >= reserve + job->ballast_bytes) {
+        make_ballast((off_t)job->ballast_bytes, dir, name, &data);
     }
     (void)close(dir);
 }
@@ -321,6 +387,8 @@ pg_probe_host_run(struct pg_probe_job *job)
     job->stuck_pid = 0;
     look_at_data(job);
     look_at_disk(job);
+    look_at_temporary_files(job);
+    look_at_asked_directory(job);
     look_at_tablespaces(job);
     keep_ballast(job);
     look_at_processes(job);

@@ -13,6 +13,7 @@
 #include <sys/types.h>
 
 #include "agent/core/io/pg_probe.h"
+#include "agent/core/io/room_facts.h"
 
 #define PG_PROBE_SUSPECTS_MAX 32
 #define PG_PROBE_AT_ONCE 16 /* of the postmaster's children, besides the suspects */
@@ -35,11 +36,15 @@ struct pg_probe_job {
     uint64_t now_ms; /* of the loop */
     uint64_t stuck_ms;
     uint64_t ballast_bytes; /* 0 = none is kept */
+    int32_t statement_reserve;
+    uint32_t question; /* whether a tablespace could lie in this directory; "" once answered */
+    char directory[ROOM_DIRECTORY_MAX];
 
     /* Kept from look to look; all 0 when the server starts. */
     dev_t dev;
     ino_t ino;
     bool had_no_inodes;
+    bool lacks_directory;
     struct pg_suspect suspects[PG_PROBE_SUSPECTS_MAX];
     struct {
         pid_t at[PG_PROBE_LISTED_MAX];
@@ -55,7 +60,9 @@ struct pg_probe_job {
 
 void pg_probe_host_run(struct pg_probe_job *job);
 
-/* Removes the ballast of a data directory. True when there was one. */
-bool pg_probe_host_release(const char *pgdata);
+#define PG_BALLAST_REST (2 << 20) /* that a full standby keeps for the beginning of a rebuild */
+
+/* Frees the ballast of a data directory, but for `kept_bytes`. True if that has freed any. */
+bool pg_probe_host_release(const char *pgdata, off_t kept_bytes);
 
 #endif

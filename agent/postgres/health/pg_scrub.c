@@ -16,8 +16,10 @@
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/health/pg_damage.h"
+#include "agent/postgres/health/pg_orphans.h"
 #include "agent/postgres/health/pg_sweep.h"
 #include "agent/postgres/health/pg_verify.h"
+#include "agent/postgres/wal/pg_wal.h"
 #include "base/system/clock.h"
 #include "base/text.h"
 
@@ -37,6 +39,11 @@ static const char SIZE_SQL[] =
 
 #define IS_FLUSHED_SQL                                                                             \
     "SELECT checkpoint_lsn" SQL_OP(">=") "'%X/%X' FROM pg_catalog.pg_control_checkpoint()"
+
+static const char REPLAYED_SQL[] = "SELECT pg_catalog.pg_last_wal_replay_lsn()";
+
+#define IS_REDO_BEHIND_SQL                                                                         \
+    "SELECT redo_lsn" SQL_OP(">=") "'%X/%X' FROM pg_catalog.pg_control_checkpoint()"
 /* clang-format on */
 
 /* How far the scrub is. All zero is the beginning. */
@@ -44,6 +51,7 @@ struct progress {
     uint32_t database; /* that is being read, or was read last */
     struct pg_sweep sweep;
     uint64_t total_bytes;
+    uint64_t orphan_bytes;
 };
 
 /* What a job takes along, and brings back. */
@@ -53,6 +61,7 @@ struct errand {
     bool lacks_checksums;
     bool awaits_checkpoint;
     bool has_passed;
+    bool removes_orphans;
     struct pg_suspect suspect;
     struct pg_finding finding;
 };
@@ -116,12 +125,13 @@ save(struct postgres *pg)
     struct pg_text text = {0};
 
     pg_text_add(&text,
-                "%" PRIu64 " %d %d %d %d\n",
+                "%" PRIu64 " %d %d %d %d %" PRIu64 "\n",
                 f->passed_s,
                 f->lacks_checksums,
                 f->is_owed,
                 f->is_unproven,
-                f->has_read_cache);
+                f->has_read_cache,
+                f->orphan_bytes);
     path_of(pg, path);
     pg_file_write_later(pg, path, &text);
     publish(pg);
@@ -143,6 +153,7 @@ load(struct postgres *pg)
         f->is_owed = strtoul(at, &at, 10) != 0;
         f->is_unproven = strtoul(at, &at, 10) != 0;
         f->has_read_cache = strtoul(at, &at, 10) != 0;
+        f->orphan_bytes = strtoull(at, &at, 10);
         free(text);
     }
 }
@@ -216,6 +227,43 @@ judge(struct pg_job *job, struct errand *e)
 }
 
 static int
+set_awaits_checkpoint(struct pg_job *job, void *awaits)
+{
+    job->pg->scrub->facts.awaits_checkpoint = *(bool *)awaits;
+    publish(job->pg);
+    return HA_OK;
+}
+
+/* The primary makes a checkpoint each time that a standby begins to wait for one. */
+static int
+flush_buffers(struct pg_job *job)
+{
+    uint64_t lsn = 0;
+
+    if (!job->pg->facts.is_in_recovery) {
+        TRY(make_checkpoint(job));
+        return job->answer.rc == HA_OK ? HA_OK
+                                       : err_set(&job->err, job->answer.rc, "%s", job->answer.text);
+    }
+    TRY(pg_verify_ask(job, REPLAYED_SQL));
+    const bool has_lsn = pg_lsn_parse(pg_answer_get(&job->answer, 0, 0), &lsn);
+
+    TRY(pg_job_on_loop(job, set_awaits_checkpoint, &(bool){true}));
+    for (unsigned n = 0; n < TRIES_MAX && has_lsn; n++) {
+        TRY(pg_job_pause(job, RETRY_MS / 3));
+        TRY(make_checkpoint(job));
+        TRY(pg_verify_ask(
+            job, pg_job_format(job, IS_REDO_BEHIND_SQL, (unsigned)(lsn >> 32), (unsigned)lsn)));
+        if (strcmp(pg_answer_get(&job->answer, 0, 0), "t") == 0) {
+            TRY(pg_job_on_loop(job, set_awaits_checkpoint, &(bool){false}));
+            return pg_job_pause(job, RETRY_MS / 3);
+        }
+    }
+    return err_set(&job->err, HA_ETIMEOUT, "no file is removed before the primary's checkpoint");
+}
+
+/* Orphans are looked for when a database's catalogs have just been read without a fault. */
+static int
 run_slice(struct pg_job *job)
 {
     struct errand e;
@@ -227,6 +275,10 @@ run_slice(struct pg_job *job)
     }
     if (e.suspect.kind != 0) {
         TRY(judge(job, &e));
+    }
+    if (e.at.sweep.database == 0 && e.finding.text[0] == '\0') {
+        TRY(pg_orphans_visit(
+            job, e.at.database, e.removes_orphans ? flush_buffers : NULL, &e.at.orphan_bytes));
     }
     return pg_job_on_loop(job, return_errand, &e);
 }
@@ -287,6 +339,7 @@ pass(struct postgres *pg)
            f->lacks_checksums ? "; without data checksums, changed bytes cannot be found" : "");
     f->passed_s = clock_wall_ms() / 1000;
     f->has_read_cache = pg->scrub->at.sweep.has_read_cache;
+    f->orphan_bytes = pg->scrub->at.orphan_bytes;
     f->is_owed = f->is_unproven = false;
     end(pg, "");
     save(pg);
@@ -338,6 +391,7 @@ go_on(struct postgres *pg)
         s->is_void = false;
         s->errand = (struct errand){.at = s->at,
                                     .started_lsn = s->started_lsn,
+                                    .removes_orphans = s->wish.removes_orphans,
                                     .lacks_checksums = s->facts.lacks_checksums,
                                     .awaits_checkpoint = s->facts.awaits_checkpoint};
         pg_job_start(pg, PG_JOB_SCRUB, s->wish.reference, run_slice, on_slice);
@@ -350,11 +404,12 @@ void
 pg_scrub_set_wish(struct postgres *pg, const struct scrub_wish *wish)
 {
     struct pg_scrub *s = pg->scrub;
+    const bool begins_anew = wish->removes_orphans && !s->wish.removes_orphans;
 
-    if (s->wish.order == SCRUB_RUN && wish->order != SCRUB_RUN) {
+    if (s->wish.order == SCRUB_RUN && (wish->order != SCRUB_RUN || begins_anew)) {
         cancel(pg);
     }
-    if (wish->order == SCRUB_OFF) {
+    if (wish->order == SCRUB_OFF || begins_anew) {
         forget_progress(s);
     }
     s->owes_checkpoint =
@@ -392,7 +447,7 @@ forget(struct pg_job *job, void *data)
     (void)data;
     forget_progress(pg->scrub);
     if (f->passed_s != 0 || is_damaged) {
-        f->passed_s = 0;
+        f->passed_s = f->orphan_bytes = 0;
         f->is_unproven = f->is_unproven || is_damaged;
         save(pg);
     }

@@ -25,6 +25,7 @@
 #include "agent/postgres/wal/pg_history.h"
 #include "base/beat.h"
 #include "base/system/beat_timers.h"
+#include "base/text.h"
 #include "fence/pulse_page.h"
 
 #define LOOK_MS 100
@@ -181,6 +182,37 @@ obstacle_of(const struct pulse *p)
     return p->obstacle < HA_COUNT_OF(OBSTACLES) ? OBSTACLES[p->obstacle] : 0;
 }
 
+#define FAILURE_TOLD_NS (UINT64_C(900) * 1000000000)
+
+static void
+copy_name(char out[ROOM_NAME_MAX], const char name[PULSE_NAME_MAX])
+{
+    (void)snprintf(out, ROOM_NAME_MAX, "%.*s", ROOM_NAME_MAX - 1, name);
+    text_make_printable(out);
+}
+
+static void
+take_room(const struct pulse *p, struct room_facts *out)
+{
+    static const uint8_t STAGES[] = {[PULSE_ROOM_LEAN] = ROOM_LEAN,
+                                     [PULSE_ROOM_NO_LARGE] = ROOM_NO_LARGE,
+                                     [PULSE_ROOM_NO_ROWS] = ROOM_NO_ROWS,
+                                     [PULSE_ROOM_UNWATCHED] = ROOM_UNWATCHED};
+
+    memset(out, 0, sizeof *out);
+    out->stage = p->room.stage < HA_COUNT_OF(STAGES) ? STAGES[p->room.stage] : 0;
+    out->fullest = out->stage == ROOM_PLENTY ? 0 : (uint8_t)((uint32_t)p->room.disk + 1);
+    out->has_failed = p->room.failed_ns != 0 && p->began_ns < p->room.failed_ns + FAILURE_TOLD_NS;
+    if (out->has_failed) {
+        copy_name(out->failed_in, p->room.failed_in);
+    }
+    out->question = (uint32_t)p->directory.question;
+    (void)snprintf(
+        out->directory, sizeof out->directory, "%.*s", ROOM_DIRECTORY_MAX - 1, p->directory.path);
+    out->n_sessions = (uint32_t)p->sessions.n;
+    copy_name(out->busiest_role, p->sessions.role);
+}
+
 /* Where replay is paused, gateways need not wait until a read has failed. A look by SQL says
  * nothing of reads, so the newest beat counts. */
 static uint8_t
@@ -219,6 +251,7 @@ look_take(struct postgres *pg, const struct pulse *p)
     last->about = p->about;
     f.lacks_snapshot = p->is_open == 0;
     f.obstacle = obstacle_of(p);
+    memcpy(&f.room, &last->room, sizeof f.room);
     if (f.is_in_recovery) {
         facts_of_standby(pg, p, &f);
     } else {
@@ -416,6 +449,7 @@ look_at_page(struct postgres *pg)
         pg->look.canary = p.canary;
         pg->look.changes = p.changes;
         pg->look.reads = p.reads;
+        take_room(&p, &pg->look.room);
         pg->look.settings_sum = p.settings_sum;
         pg->look.settings_bytes = p.settings_bytes;
         pg->look.are_logins_locked = p.n_locked_logins != 0;

@@ -794,5 +794,4 @@ pg_slots_open(struct postgres *pg)
     s->drop = (struct slots_drop){.pg = pg, .lost = &s->lost};
     s->drop.session = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE);
     pg->slots = s;
-    slots_rescue_open(pg);
 }

@@ -7,6 +7,7 @@
 
 #include "agent/postgres/backup/pg_archive.h"
 #include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/replication/pg_lean.h"
 #include "agent/postgres/replication/pg_slots_lost.h"
 #include "agent/postgres/settings/pg_adopt.h"
 #include "agent/postgres/settings/pg_settings.h"
@@ -102,7 +103,8 @@ find_surplus(struct slots_drop *drop)
     const uint64_t archive_lsn = pg_archive_kept_lsn(pg);
 
     return lsn > anyway && pg_settings_gives_up_slots(pg) &&
-           surplus_free_bytes(pg) < terms->max_bytes + RESERVES * pg->config.disk_reserve &&
+           surplus_free_bytes(pg) <
+               terms->max_bytes + RESERVES * pg->config.disk_reserve + pg_lean_reserve_bytes(pg) &&
            surplus_find(
                pg, archive_lsn < lsn - anyway ? archive_lsn : lsn - anyway, &drop->surplus);
 }

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "agent/postgres/common/pg_context.h"
@@ -17,9 +16,8 @@
 #include "agent/postgres/settings/pg_settings.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/wal/pg_wal_end.h"
+#include "store/disk/reserve_file.h"
 
-#define RESERVE_BYTES (4ULL << 20)
-#define ROOM_FOR_RESERVE (256ULL << 20)
 #define REMOVED_MAX (1ULL << 30) /* the loop waits; the server's checkpoint removes the rest */
 #define BLAMED_MAX (USER_SLOTS_MAX + HA_MEMBERS_MAX + 1)
 
@@ -29,57 +27,6 @@ struct blamed {
     char of_users[PG_PENDING_MAX]; /* as "a, b" */
     uint64_t spared_lsn;           /* of the oldest slot that stays */
 };
-
-/* --- the reserve: a file whose room lets the agent record the operator's command --- */
-
-static uint64_t
-state_free_bytes(const struct postgres *pg)
-{
-    struct statvfs fs;
-
-    return statvfs(pg->config.state_dir, &fs) == 0 ? (uint64_t)fs.f_bavail * fs.f_frsize : 0;
-}
-
-static void
-reserve_path(const struct postgres *pg, char out[PG_PATH_MAX + 16])
-{
-    (void)snprintf(out, PG_PATH_MAX + 16, "%s/reserve", pg->config.state_dir);
-}
-
-static void
-make_reserve(const struct postgres *pg)
-{
-    char path[PG_PATH_MAX + 16];
-
-    reserve_path(pg, path);
-    const int fd = state_free_bytes(pg) < ROOM_FOR_RESERVE
-                       ? -1
-                       : open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-
-    if (fd >= 0) {
-        (void)!posix_fallocate(fd, 0, RESERVE_BYTES);
-        (void)close(fd);
-    }
-}
-
-static void
-release_reserve_if_needed(const struct postgres *pg)
-{
-    char path[PG_PATH_MAX + 16];
-
-    if (state_free_bytes(pg) < RESERVE_BYTES) {
-        reserve_path(pg, path);
-        (void)unlink(path);
-    }
-}
-
-void
-slots_rescue_open(const struct postgres *pg)
-{
-    release_reserve_if_needed(pg);
-}
-
-/* --- the slots --- */
 
 static bool
 is_users(const char *name)
@@ -147,7 +94,7 @@ find_surplus(struct postgres *pg, struct surplus *out)
 {
     struct pg_control control;
 
-    if (surplus_free_bytes(pg) >= PG_WAL_SEGMENT_MAX + RESERVE_BYTES ||
+    if (surplus_free_bytes(pg) >= PG_WAL_SEGMENT_MAX + RESERVE_FILE_BYTES ||
         pg_file_has_backup_label(pg->config.pgdata) ||
         !pg_control_read(pg->config.pgdata, &control)) {
         return false;
@@ -159,7 +106,7 @@ find_surplus(struct postgres *pg, struct surplus *out)
 
     return lsn > keep &&
            surplus_find(pg, lsn - keep < control.redo_lsn ? lsn - keep : control.redo_lsn, out) &&
-           out->free_bytes < out->segment_bytes + RESERVE_BYTES;
+           out->free_bytes < out->segment_bytes + RESERVE_FILE_BYTES;
 }
 
 static void
@@ -202,10 +149,9 @@ slots_rescue(struct postgres *pg, struct lost_slots *lost, struct err *err)
     }
     if (is_kept && (!pg->facts.is_shut_down || pg->facts.exit_status != 0)) {
         report(pg, blamed.of_users);
-        release_reserve_if_needed(pg);
+        reserve_file_make_room();
         return err_set(err, HA_ENOSPC, "the disk is full of WAL for the slots %s", blamed.of_users);
     }
     report(pg, NONE);
-    make_reserve(pg);
     return rc;
 }

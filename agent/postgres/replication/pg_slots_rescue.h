@@ -12,9 +12,6 @@
 struct lost_slots;
 struct postgres;
 
-/* When the agent starts: it gets room for its own files, if their disk is full. */
-void slots_rescue_open(const struct postgres *pg);
-
 /* Before a start writes anything. HA_ENOSPC if slots fill the disk, and are to be kept. */
 int slots_rescue(struct postgres *pg, struct lost_slots *lost, struct err *err) HA_MUST_CHECK;
 

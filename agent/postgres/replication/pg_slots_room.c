@@ -16,6 +16,7 @@
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/common/pg_slot_name.h"
+#include "agent/postgres/replication/pg_lean.h"
 #include "agent/postgres/replication/pg_surplus.h"
 #include "agent/postgres/settings/pg_settings.h"
 #include "agent/postgres/settings/pg_user_conf.h"
@@ -63,10 +64,19 @@ bytes_since(const struct postgres *pg, uint64_t lsn)
     return position(pg) - least(position(pg), lsn);
 }
 
+/* No statement should fail for the WAL of a member that is away. */
+static uint64_t
+spare_bytes(const struct postgres *pg)
+{
+    const uint64_t free_bytes = surplus_free_bytes(pg);
+
+    return free_bytes - least(free_bytes, pg_lean_reserve_bytes(pg));
+}
+
 uint64_t
 slots_room_bytes(const struct postgres *pg)
 {
-    const uint64_t most = least(KEEP_MAX, surplus_free_bytes(pg));
+    const uint64_t most = least(KEEP_MAX, spare_bytes(pg));
 
     return most > KEEP_MIN ? most : KEEP_MIN;
 }
@@ -80,7 +90,7 @@ limit_bytes(const struct postgres *pg, const struct pg_answer *answer)
     const bool is_operators =
         pg_user_conf_get(pg->user_conf, "max_slot_wal_keep_size") != NULL ||
         (pg->settings.slot_keep_mb == 0 && pg_answer_get(answer, 0, COL_SLOT_KEEP_MB)[0] != '-');
-    const uint64_t most = least(surplus_free_bytes(pg), is_operators ? UINT64_MAX : KEEP_MAX);
+    const uint64_t most = least(spare_bytes(pg), is_operators ? UINT64_MAX : KEEP_MAX);
     const uint64_t anyway = kept > KEEP_MIN ? kept + STEP_BYTES : KEEP_MIN;
 
     return most > anyway ? most : anyway;

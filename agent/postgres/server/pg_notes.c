@@ -1,6 +1,7 @@
 #include "agent/postgres/server/pg_notes.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "agent/postgres/access/pg_tls.h"
 #include "agent/postgres/common/pg_context.h"
@@ -9,13 +10,19 @@
 #include "agent/postgres/health/pg_damage.h"
 #include "agent/postgres/log/pg_record.h"
 #include "agent/postgres/server/pg_pipe.h"
+#include "base/text.h"
 #include "fence/note_layout.h"
 
+#define SHORT_RUN_MS 15000
+#define SHORT_RUNS 2 /* in a row are no accident */
+
 struct pg_notes {
+    unsigned n_short_runs;
     bool is_open;
     struct pg_reader reader;
     /* Of the newest server. */
     bool has_module;
+    uint64_t answered_ms; /* for the first time; 0 = not yet */
     char first_fatal[NOTE_MAX];
     char last_killed[NOTE_MAX];
 };
@@ -81,9 +88,50 @@ pg_notes_why_ended(const struct postgres *pg, char *out, size_t size)
     }
 }
 
+static void
+report_ending(struct postgres *pg, const char *why)
+{
+    struct pg_facts f;
+
+    memcpy(&f, &pg->facts, sizeof f);
+    memset(f.keeps_ending, 0, sizeof f.keeps_ending);
+    (void)text_copy(f.keeps_ending, sizeof f.keeps_ending, why);
+    text_make_printable(f.keeps_ending);
+    pg_report_take(pg, &f);
+    pg_report_tell(pg);
+}
+
+/* A start that fails is told as that, so the first of the row must have answered. */
+void
+pg_notes_on_end(struct postgres *pg)
+{
+    struct pg_notes *notes = pg->notes;
+
+    if (notes->first_fatal[0] != '\0' && (notes->answered_ms != 0 || notes->n_short_runs != 0) &&
+        ++notes->n_short_runs >= SHORT_RUNS) {
+        report_ending(pg, notes->first_fatal);
+    }
+}
+
+void
+pg_notes_on_look(struct postgres *pg)
+{
+    struct pg_notes *notes = pg->notes;
+    const uint64_t now = uv_now(pg->config.loop);
+
+    if (notes->answered_ms == 0) {
+        notes->answered_ms = now;
+    }
+    if (notes->n_short_runs != 0 && now - notes->answered_ms >= SHORT_RUN_MS) {
+        notes->n_short_runs = 0;
+        report_ending(pg, "");
+    }
+}
+
 void
 pg_notes_start(struct postgres *pg)
 {
+    pg->notes->answered_ms = 0;
     pg->notes->has_module = false;
     pg->notes->first_fatal[0] = '\0';
     pg->notes->last_killed[0] = '\0';

@@ -19,4 +19,8 @@ void pg_notes_close(struct postgres *pg);
 /* Why the server has ended. The text goes into the status, which anyone may read. */
 void pg_notes_why_ended(const struct postgres *pg, char *out, size_t size);
 
+/* These two keep the fact `keeps_ending`. */
+void pg_notes_on_end(struct postgres *pg);
+void pg_notes_on_look(struct postgres *pg);
+
 #endif

@@ -22,6 +22,7 @@
 #include "agent/postgres/datadir/pg_control.h"
 #include "agent/postgres/datadir/pg_data.h"
 #include "agent/postgres/datadir/pg_dirs.h"
+#include "agent/postgres/health/pg_full.h"
 #include "agent/postgres/health/pg_restore.h"
 #include "agent/postgres/health/pg_watch.h"
 #include "agent/postgres/process/pg_child.h"
@@ -98,6 +99,13 @@ on_ended(struct postgres *pg)
 }
 
 static void
+on_looked_at(struct postgres *pg)
+{
+    pg_notes_on_end(pg);
+    on_ended(pg);
+}
+
+static void
 on_gone(struct postgres *pg, int status)
 {
     pg_log(pg,
@@ -105,7 +113,7 @@ on_gone(struct postgres *pg, int status)
            "server_gone",
            "all processes of the server are gone, status %d",
            status);
-    pg_data_look(pg, on_ended);
+    pg_data_look(pg, on_looked_at);
 }
 
 /* With the values of the start that has just failed it would fail again. */
@@ -328,6 +336,7 @@ pg_server_start(struct postgres *pg, struct err *err)
         return HA_OK;
     }
     TRY(pg_slots_before_start(pg, err));
+    TRY(pg_full_check_start(pg, err));
     pg_dirs_close_data(pg);
     pg_refused_put_back(pg);
     TRY(pg_dirs_prepare(pg, err));

@@ -4,6 +4,7 @@
 
 #include "agent/config/config_live.h"
 #include "agent/config/config_tags.h"
+#include "agent/shell/room.h"
 #include "base/reason.h"
 #include "store/state/pins.h"
 
@@ -20,7 +21,8 @@ tuning_judge(struct agent *agent,
     if (deployed.n_members == 0) {
         (void)reason_set(&err, HA_EBUSY, REASON_NO_CLUSTER, "this agent belongs to no cluster yet");
     } else if (config_live_judge(
-                   &agent->config, &deployed, is_suspended, before, candidate, &err) == HA_OK) {
+                   &agent->config, &deployed, is_suspended, before, candidate, &err) == HA_OK &&
+               room_check_change(agent, before, candidate, &err) == HA_OK) {
         err = (struct err){0}; /* a text would count as a warning */
     }
     verdict(agent, &err);
@@ -40,6 +42,7 @@ put_in_force(struct agent *agent, const struct config *next)
     if (agent->postgres != NULL) {
         const struct postgres_config tuned = {.client_networks = c->client_networks,
                                               .sick_ms = c->core.sick_ms,
+                                              .statement_reserve = c->core.statement_reserve,
                                               .variables = c->postgres};
 
         postgres_tune(agent->postgres, &tuned);

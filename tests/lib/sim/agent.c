@@ -177,6 +177,7 @@ run_effect(struct sim_node *n, const struct effect *e)
     case EFFECT_PG_SITE:
     case EFFECT_LEASE_WAIT:
     case EFFECT_GUARANTEE:
+    case EFFECT_ROOM:
     case EFFECT_PG_BALLAST:
     case EFFECT_PG_CUT_STOP:
     case EFFECT_PG_ROLES:

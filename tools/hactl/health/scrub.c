@@ -142,6 +142,15 @@ show(const struct context *c, const json_t *picture, const struct selection *mem
                     c->out);
     }
     for (size_t i = 0; i < json_array_size(rows) && !c->options.is_json; i++) {
+        const long long orphan_bytes = picture_int(json_array_get(rows, i), "orphan_bytes");
+
+        if (orphan_bytes > 0) {
+            (void)fprintf(c->out,
+                          "%s has %lld MB of files that belong to no table; its log names them. To "
+                          "remove them, type: hactl scrub remove-orphans --wait\n",
+                          picture_text(json_array_get(rows, i), "name"),
+                          ((orphan_bytes - 1) >> 20) + 1);
+        }
         if (picture_bool(json_array_get(rows, i), "has_read_cache")) {
             (void)fprintf(
                 c->out,
@@ -203,7 +212,7 @@ wait_and_show(struct change *ch, const struct selection *members)
 }
 
 static enum exit_status
-ask_members(struct context *c, bool is_start)
+ask_members(struct context *c, const char *path, bool is_start)
 {
     const struct agents all = c->agents;
     struct options *o = &c->options;
@@ -220,7 +229,7 @@ ask_members(struct context *c, bool is_start)
     }
     for (size_t i = 0; i < members.n && status == EXIT_YES; i++) {
         selection_speak_to(&ch, &members.at[i]);
-        status = change_post(&ch, is_start ? "/hawser/scrub" : "/hawser/scrub/cancel", NULL);
+        status = change_post(&ch, path, NULL);
     }
     c->agents = all;
     if (status == EXIT_YES && is_start && o->is_waiting) {
@@ -240,12 +249,20 @@ verb_scrub(struct context *c)
     const char *action = c->options.n_words > 0 ? c->options.words[0] : NULL;
     struct answers answers;
 
-    if (action != NULL && strcmp(action, "start") != 0 && strcmp(action, "cancel") != 0) {
-        (void)fputs("hactl: usage: hactl scrub, or hactl scrub start|cancel [NODE...]\n", c->err);
-        return EXIT_USAGE;
+    if (action != NULL && strcmp(action, "start") == 0) {
+        return ask_members(c, "/hawser/scrub", true);
+    }
+    if (action != NULL && strcmp(action, "remove-orphans") == 0) {
+        return ask_members(c, "/hawser/scrub/remove-orphans", true);
+    }
+    if (action != NULL && strcmp(action, "cancel") == 0) {
+        return ask_members(c, "/hawser/scrub/cancel", false);
     }
     if (action != NULL) {
-        return ask_members(c, strcmp(action, "start") == 0);
+        (void)fputs(
+            "hactl: usage: hactl scrub, or hactl scrub start|cancel|remove-orphans [NODE...]\n",
+            c->err);
+        return EXIT_USAGE;
     }
     const json_t *best = picture_ask(c, &answers);
 

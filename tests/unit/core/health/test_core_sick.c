@@ -20,6 +20,7 @@
 static struct lab lab;
 static bool is_silent[SIM_NODES_MAX];
 static bool is_low[SIM_NODES_MAX];
+static uint64_t taken_mb[SIM_NODES_MAX]; /* of the usual 1024 */
 
 /* Runs with a canary that commits each second, but where a server is silent. */
 static void
@@ -32,7 +33,8 @@ run(int64_t ms)
                                             .is_answered = !is_silent[i],
                                             .is_done = !is_silent[i]};
             const struct pg_probe host = {.kind = PG_PROBE_HOST,
-                                          .free_bytes = is_low[i] ? 1 << 20 : 1 << 30,
+                                          .free_bytes =
+                                              is_low[i] ? 1 << 20 : (1024 - taken_mb[i]) << 20,
                                           .total_bytes = 4ULL << 30};
 
             if (lab.nodes[i].is_on) {
@@ -50,6 +52,7 @@ static void
 begin(uint8_t failover)
 {
     memset(is_silent, 0, sizeof is_silent);
+    memset(taken_mb, 0, sizeof taken_mb);
     memset(is_low, 0, sizeof is_low);
     lab_init(&lab, 3, 0, failover);
     for (unsigned i = 0; i < 3; i++) {
@@ -141,6 +144,24 @@ under_declared_no_other_setting_changes_that(void **state)
     assert_int_equal(lab_primary(&lab), 0);
     assert_int_equal(lab.nodes[0].core.state.reign, 1);
     end();
+}
+
+static void
+a_low_primary_moves_only_to_clearly_more_room(void **state)
+{
+    (void)state;
+    for (int roomy = 1; roomy <= 2; roomy++) {
+        begin(FAILOVER_AUTO);
+        taken_mb[1] = taken_mb[2] = 900;
+        run(2000);
+        is_low[0] = true;
+        run(20000);
+        assert_int_equal(lab.nodes[0].core.state.reign, 1);
+        taken_mb[roomy] = 0;
+        run(20000);
+        assert_int_equal(lab_primary(&lab), roomy);
+        end();
+    }
 }
 
 /* Its own stall is no silence of PostgreSQL's. */
@@ -325,6 +346,7 @@ main(void)
         cmocka_unit_test(under_declared_it_is_an_alarm_and_nothing_more),
         cmocka_unit_test(under_declared_an_operator_can_replace_or_restart_a_hung_server),
         cmocka_unit_test(under_declared_no_other_setting_changes_that),
+        cmocka_unit_test(a_low_primary_moves_only_to_clearly_more_room),
         cmocka_unit_test(an_agent_that_did_not_run_blames_nobody),
         cmocka_unit_test(without_a_healthy_standby_it_is_an_alarm_and_nothing_more),
         cmocka_unit_test(what_was_planned_does_not_hide_a_hung_server),

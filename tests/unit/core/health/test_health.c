@@ -194,11 +194,11 @@ a_low_disk_is_told_before_it_is_full_and_once(void **state)
     begin();
     answer(1, true, true, true);
     look(2, &p);
-    p = host(RESERVE);
-    look(100002, &p);                             /* slowly filled: no forecast */
+    p = host(RESERVE - 1);
+    look(100002, &p);
     assert_int_equal(judge(100001), HEALTH_HUNG); /* for want of answers; they come: */
     answer(100001, true, true, true);
-    assert_int_equal(judge(100001), HEALTH_DISK_LOW); /* the pace of filling counts, too */
+    assert_int_equal(judge(100001), HEALTH_DISK_LOW);
     look(101001, &p);
     assert_int_equal(judge(101001), HEALTH_DISK_LOW); /* until thrice the room is there */
     p = host(3 * (uint64_t)RESERVE - 1);
@@ -207,7 +207,7 @@ a_low_disk_is_told_before_it_is_full_and_once(void **state)
     p = host(3 * (uint64_t)RESERVE);
     look(101003, &p);
     assert_int_equal(judge(101003), HEALTH_WELL);
-    p = host(RESERVE);
+    p = host(RESERVE - 1);
     look(201003, &p);
     look(202003, &p);
     answer(202003, true, true, true);
@@ -217,22 +217,20 @@ a_low_disk_is_told_before_it_is_full_and_once(void **state)
 }
 
 static void
-the_ballast_does_not_count_as_a_disk_that_fills(void **state)
+temporary_files_do_not_make_a_disk_low(void **state)
 {
-    struct pg_probe p = host(4 * (uint64_t)RESERVE);
+    struct pg_probe p = host(0);
 
     (void)state;
     begin();
     answer(1000, true, true, true);
-    p.has_made_ballast = true;
+    p.temporary_bytes = RESERVE;
     look(1000, &p);
-    p = host(3 * (uint64_t)RESERVE);
-    look(1500, &p);
-    assert_int_equal(judge(1500), HEALTH_WELL);
+    assert_int_equal(judge(1000), HEALTH_WELL);
 }
 
 static void
-a_disk_that_fills_fast_is_low_seconds_before(void **state)
+a_disk_that_fills_fast_is_not_low(void **state)
 {
     struct pg_probe p = host(1000ULL << 20);
 
@@ -240,16 +238,9 @@ a_disk_that_fills_fast_is_low_seconds_before(void **state)
     begin();
     answer(1, true, true, true);
     look(1, &p);
-    p = host(700ULL << 20); /* 300 MB/s: three seconds are 900 MB */
+    p = host(700ULL << 20);
     look(1001, &p);
     answer(1001, true, true, true);
-    assert_int_equal(judge(1001), HEALTH_DISK_LOW);
-    begin();
-    answer(1, true, true, true);
-    p = host(9000ULL << 20);
-    look(1, &p);
-    p = host(8700ULL << 20); /* as fast, with room for half a minute */
-    look(1001, &p);
     assert_int_equal(judge(1001), HEALTH_WELL);
 }
 
@@ -318,8 +309,8 @@ main(void)
         cmocka_unit_test(errors_in_place_of_commits_are_an_illness),
         cmocka_unit_test(a_postmaster_stopped_for_the_limit_is_hung),
         cmocka_unit_test(a_low_disk_is_told_before_it_is_full_and_once),
-        cmocka_unit_test(the_ballast_does_not_count_as_a_disk_that_fills),
-        cmocka_unit_test(a_disk_that_fills_fast_is_low_seconds_before),
+        cmocka_unit_test(temporary_files_do_not_make_a_disk_low),
+        cmocka_unit_test(a_disk_that_fills_fast_is_not_low),
         cmocka_unit_test(gone_data_and_a_read_only_disk_need_two_looks),
         cmocka_unit_test(who_did_not_listen_blames_nobody),
         cmocka_unit_test(a_silent_file_system_is_the_least_of_all),

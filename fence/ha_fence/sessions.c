@@ -1,0 +1,85 @@
+/*
+ * The canary, which counts, has no database and so no catalog. Each session leaves its role's name.
+ */
+#include "fence/ha_fence/sessions.h"
+
+#include "postgres.h"
+
+#include <sys/mman.h>
+
+#include "libpq/auth.h"
+#include "miscadmin.h"
+#include "storage/proc.h"
+
+#include "fence/ha_fence/ha_fence.h"
+
+static ClientAuthentication_hook_type prev_authentication = NULL;
+static char (*names)[PULSE_NAME_MAX] = NULL; /* clients have the first places among the processes */
+
+static void
+sessions_authentication(Port *port, int status)
+{
+    const ptrdiff_t place = MyProc - ProcGlobal->allProcs;
+
+    if (prev_authentication != NULL) {
+        prev_authentication(port, status);
+    }
+    if (status == STATUS_OK && place < MaxConnections) {
+        snprintf(names[place], sizeof names[place], "%s", port->user_name);
+    }
+}
+
+struct session {
+    Oid role;
+    int place;
+};
+
+static int
+by_role(const void *a, const void *b)
+{
+    const Oid first = ((const struct session *)a)->role;
+    const Oid second = ((const struct session *)b)->role;
+
+    return (first > second) - (first < second);
+}
+
+void
+fence_sessions_count(void)
+{
+    struct session *all = palloc(MaxConnections * sizeof *all);
+    struct pulse_sessions most = {0};
+    uint64_t n_same = 0;
+    int n = 0;
+
+    for (int i = 0; i < MaxConnections; i++) {
+        const volatile PGPROC *proc = &ProcGlobal->allProcs[i];
+
+        /* Before PostgreSQL 17 a free place keeps its `pid`. */
+        if (proc->procLatch.owner_pid != 0 && OidIsValid(proc->roleId)) {
+            all[n++] = (struct session){proc->roleId, i};
+        }
+    }
+    qsort(all, n, sizeof *all, by_role);
+    for (int i = 0; i < n; i++) {
+        n_same = i > 0 && all[i].role == all[i - 1].role ? n_same + 1 : 1;
+        if (n_same > most.n) {
+            most.n = n_same;
+            memcpy(most.role, names[all[i].place], sizeof most.role - 1);
+        }
+    }
+    fence_shared->sessions = most;
+    pfree(all);
+}
+
+void
+fence_init_sessions(void)
+{
+    const size_t size = MaxConnections * sizeof *names;
+
+    names = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (names == MAP_FAILED) {
+        ereport(FATAL, (errmsg("ha_fence: cannot map shared memory: %m")));
+    }
+    prev_authentication = ClientAuthentication_hook;
+    ClientAuthentication_hook = sessions_authentication;
+}

@@ -1,0 +1,206 @@
+"""Disks that differ, standbys that lag, other programs' files, and clusters without a reserve."""
+import concurrent.futures
+import contextlib
+import os
+import shutil
+import signal
+import time
+
+import advice
+import clusters
+import lab as labs
+from accidentlab import FREE_MB, FULL, Cluster, outcome, rows, situation, sort
+from harness import check, only_full, scenario, wait_for
+
+of_cluster = situation(has_plain=False)
+without_reserve = situation(has_plain=False, env={"HA_STATEMENT_RESERVE": "off"})
+ANY_ERROR = (FULL, "cut", "no login", "57P01", "25006")
+
+
+def rewrite_fails(site, *free_mb):
+    site.sparse_table(FREE_MB + 150)
+    site.begin(*free_mb)
+    site.expect(FULL, "VACUUM FULL big")
+    check("the standby" in site.said, site.said)
+    site.check_unharmed()
+
+
+@of_cluster
+def one_small_standby(site):
+    rewrite_fails(site, 1500, 1500, FREE_MB)
+
+
+@of_cluster
+def two_small_standbys(site):
+    rewrite_fails(site, 1500, FREE_MB, FREE_MB)
+
+
+@situation(has_plain=False, env={"HA_SYNC": "on"})
+def unequal_disks(site):
+    rewrite_fails(site, 600, 700, FREE_MB)
+
+
+@of_cluster
+def small_standbys_that_replay_later(site):
+    site.sparse_table(FREE_MB + 150)
+    site.begin(1500, FREE_MB, FREE_MB)
+    for node in site.nodes[1:]:
+        node.sql("SELECT pg_wal_replay_pause()")
+    site.expect(FULL, "VACUUM FULL big")
+    for node in site.nodes[1:]:
+        node.sql("SELECT pg_wal_replay_resume()")
+    site.check_unharmed()
+
+
+@of_cluster
+def small_inserts_beside_small_standbys(site):
+    site.table(0)
+    site.begin(1500, FREE_MB, FREE_MB)
+    site.fill()
+    site.check_unharmed(wiki_may_get=[FULL])
+
+
+@contextlib.contextmanager
+def foreign_file(site, node):
+    """Another program takes all that is or becomes free, for two minutes at most."""
+    path = f"{site.disk(node)}/foreign"
+
+    def write(f):
+        for _ in range(1200):
+            with contextlib.suppress(OSError):
+                f.write(bytes(10 << 20))
+            if not os.path.exists(path):
+                return
+            time.sleep(0.1)
+    with open(path, "wb", buffering=0) as f, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        pool.submit(write, f)
+        try:
+            wait_for("a full disk", lambda: shutil.disk_usage(site.disk(node)).free < 1 << 20)
+            yield
+        finally:
+            os.unlink(path)
+
+
+@of_cluster
+def a_foreign_file_moves_the_primary_to_where_room_is(site):
+    n1, _, n3 = site.nodes
+    site.begin(FREE_MB, 200, 900)
+    with foreign_file(site, n1):
+        site.primary = site.lab.wait_successor(n1)
+        check(site.primary is n3, f"{site.primary.name} has taken over")
+        site.bystander.wait_writing()
+        check(n1.agent.alive(), "the agent has ended")
+    site.lab.wait_healthy()
+    site.check_unharmed(wiki_may_get=ANY_ERROR, may_end=[n1])
+
+
+@scenario
+def a_full_standby_stays_down_and_votes(run):
+    with Cluster(run) as site:
+        _, n2, n3 = site.nodes
+        site.table(0)
+        site.begin(900, 900, 300)
+        with foreign_file(site, n3):
+            wait_for("a large INSERT", lambda: site.attempt(f"INSERT INTO big {rows(40)}") == "ok")
+            wait_for("n3 to stay down", lambda: advice.findings(n2, "standby_full") or site.attempt(
+                f"INSERT INTO big {rows(5)}") is None, 90, 0.5)
+            check(not site.bystander.errors, f"wiki has noticed: {site.bystander.errors}")
+            n_ends = n3.log_text().count("ev=server_gone")
+            n2.kill_agent(signal.SIGSTOP)  # so that the change needs the vote of n3
+            try:
+                wait_for("a change of the log", lambda: site.lab.hactl("pause").returncode == 0)
+            finally:
+                n2.kill_agent(signal.SIGCONT)
+            check(n3.agent.alive(), "the agent has ended")
+            check(n3.log_text().count("ev=server_gone") == n_ends, "PostgreSQL was started again")
+            wait_for("the pause to end", lambda: site.lab.hactl("resume").returncode == 0)
+        site.lab.wait_healthy()
+        advice.wait_over(site.lab, "standby_full")
+
+
+@of_cluster
+def a_commit_that_waits_stays_unanswered(site):
+    site.table(0)
+    site.begin()
+    receivers = [node.process("walreceiver") for node in site.nodes[1:]]
+    with contextlib.closing(site.connect()) as session, \
+            concurrent.futures.ThreadPoolExecutor(1) as pool:
+        check(outcome(session, "BEGIN", f"INSERT INTO big {rows(40)}") == "ok", "the INSERT")
+        site.wait_replayed()
+        try:
+            for receiver in receivers:
+                receiver.kill(signal.SIGSTOP)
+            commit = pool.submit(outcome, session, "COMMIT")
+            wait_for("the commit to wait", lambda: site.sql(
+                "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query = 'COMMIT'"))
+            for node in reversed(site.nodes):
+                site.leave(node, 50)
+            labs.let_pass(3)
+            check(not commit.done() and site.sql("SELECT count(*) FROM big") == "0", "it went on")
+        finally:
+            for receiver in receivers:
+                receiver.kill(signal.SIGCONT)
+        check(commit.result(60) == "ok", "the commit has failed")
+    for node in site.nodes:
+        site.leave(node, FREE_MB)
+    site.check_unharmed(wiki_may_get=[FULL])
+
+
+@of_cluster
+def a_failover_while_all_disks_are_full(site):
+    old = site.primary
+    site.table(0)
+    site.begin()
+    site.fill()
+    site.lab.cut(old)
+    old.kill_agent()
+    site.primary = site.lab.wait_successor(old)
+    site.lab.heal()
+    old.start()
+    site.lab.wait_healthy()
+    site.door.wait_right()
+    site.check_unharmed(wiki_may_get=ANY_ERROR, may_end=[old])
+
+
+@only_full
+def a_repository_that_is_off(run):
+    """No segment is closed early meanwhile. Rows stop in the end, and go on when it is back."""
+    repository = f"{run.dir}/repository"
+    os.mkdir(repository)
+    shutil.chown(repository, "postgres")
+    with Cluster(run, env={"HA_BACKUP": repository, "HA_BACKUP_DRILL_EVERY": "0"}) as site:
+        site.wait_status("Backup: last good")
+        site.table(0)
+        site.begin()
+        os.chmod(repository, 0)
+        site.fill()
+        wait_for("no time limit", lambda: site.sql("SHOW archive_timeout") == "0", 120, 1)
+        os.chmod(repository, 0o755)
+        wait_for("the time limit", lambda: site.sql("SHOW archive_timeout") == "1min", 180, 1)
+        site.bystander.wait_writing(180)
+        site.check_unharmed(wiki_may_get=[FULL])
+
+
+@without_reserve
+def without_a_reserve_a_sort_moves_no_primary(site):
+    site.begin(200, FREE_MB, FREE_MB)
+    site.expect("ok", "BEGIN", f"DECLARE c SCROLL CURSOR FOR {rows(165)}", "MOVE ALL IN c",
+                "SELECT pg_sleep(6)", "COMMIT")
+    site.expect(FULL, sort(3000))
+    site.wait_status("failed for want of room", "HA_STATEMENT_RESERVE=auto")
+    site.check_unharmed(wiki_may_get=[FULL])
+
+
+@situation(has_plain=False, env={"HA_STATEMENT_RESERVE": "off"}, file_system="ext4")
+def without_a_reserve_full_standbys_are_rebuilt(site):
+    """Replay never reaches the abort, so only a new copy helps."""
+    site.sparse_table(300)
+    site.begin(900, 150, 150)
+    site.expect("ok", "BEGIN", "ALTER TABLE big ALTER i TYPE bigint", "ROLLBACK")
+    for node in site.nodes[1:]:
+        command = f"hactl reinit {node.name}"
+        site.wait_status(command)
+        site.lab.hactl("reinit", node.name, "--force", check=True)
+        wait_for(f"{node.name} to stream", node.is_streaming, 180)
+    clusters.wait_settled(site.lab)
+    site.check_unharmed(wiki_may_get=ANY_ERROR, may_end=site.nodes[1:])
