@@ -18,6 +18,7 @@ CANCELLED = "canceling statement due to user request"
 def shared(run):
     if SHARED["lab"] is None:
         lab = SHARED["lab"] = new_lab(run, gateways=0, bouncers=2, lease_ms=6000,
+                                      failover="declared",
                                       env={"HA_SICK_MS": "0", "HA_PAUSE_MS": "30000"})
         lab.is_kept = False
         named, numbered = lab.bouncers

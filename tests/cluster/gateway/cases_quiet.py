@@ -24,7 +24,7 @@ def start(lab):
     settle(lab)
 
 
-sharing = sharing_one(start, gateways=0, bouncers=3, lease_ms=LEASE_MS,
+sharing = sharing_one(start, gateways=0, bouncers=3, lease_ms=LEASE_MS, failover="declared",
                       env={"HA_PAUSE_MS": LONGEST})
 
 

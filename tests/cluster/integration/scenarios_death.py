@@ -52,7 +52,7 @@ def check_no_lease_is_waited_for(run, lab, w, old, at):
     for n in others(lab, old):
         n.wait_logged(TAKEN)
     check(took < PROMISE_LEFT_MS, f"the lease was waited for: {took:.0f} ms")
-    no_two_primaries_and_none_lost(w, lab, may_lose=True)
+    no_two_primaries_and_none_lost(w, lab)
     run.note(f"another primary after {took:.0f} ms; the lease: {LEASE_MS}")
 
 
@@ -147,7 +147,7 @@ def no_certificate_is_sent_while_a_backend_is_left(run):
 @only_full
 def an_old_certificate_ends_no_promise_to_the_next_run(run):
     """`declared`: a restart in place sends none; a killed agent comes back to its reign."""
-    lab = run.cluster(lease_ms=LEASE_MS)
+    lab = run.cluster(lease_ms=LEASE_MS, failover="declared")
     n1, *rest = lab.nodes
     w = run.writers(lab, threads=2)
     secret, first = secret_of(n1.agent), guardian(n1)

@@ -41,7 +41,7 @@ def a_stopped_server_without_its_guardian(run):
         took.append(f"{deed.__name__} {took_over(w, at, old):.0f}")
         check(not [p.pid for p in of_it if p.can_act()], f"{deed.__name__}: the old server lives")
         check("rule=346" not in old.log_text(), f"{deed.__name__}: no kill helped")
-    no_two_primaries_and_none_lost(w, lab, may_lose=True)
+    no_two_primaries_and_none_lost(w, lab)
     run.note(f"from the fault to the first write of another, ms: {', '.join(took)}; the lease: "
              f"{lab.lease_ms}")
 

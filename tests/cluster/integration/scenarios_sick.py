@@ -1,4 +1,7 @@
-"""Sick servers: hung, stopped, on a full, read-only or lost disk; and those that are only slow."""
+"""Sick servers: hung, stopped, on a full, read-only or lost disk; and those that are only slow.
+
+Synchronous commits would hide a broken handover, so that is tried on the older defaults.
+"""
 import os
 import signal
 import subprocess
@@ -62,9 +65,9 @@ def hangs(run, deed, what):
     check(not p.alive(), "the reign moved while the old postmaster lived")
     old.wait_logged("sick")
     lab.wait_healthy()
-    acks, gone = no_two_primaries_and_none_lost(w, lab, may_lose=True)
+    acks, _ = no_two_primaries_and_none_lost(w, lab)
     run.note(f"{what}: another one serves after {took:.0f} ms with HA_SICK_MS={SICK_MS}; "
-             f"{len(acks)} acknowledged, {len(gone)} lost (asynchronous)")
+             f"{len(acks)} acknowledged")
 
 
 @scenario
@@ -137,7 +140,7 @@ def inner_pid(pid):
 @scenario
 def hung_under_declared_is_an_alarm(run):
     """The same under `declared`: said in status, log and explain; nothing moves; it recovers."""
-    lab = run.cluster(env=ENV)
+    lab = run.cluster(failover="declared", env=ENV)
     n1 = lab.wait_primary()
     at = labs.boottime_ns()
     n1.postmaster().kill(signal.SIGSTOP)
@@ -192,7 +195,7 @@ def a_full_tablespace_and_a_wraparound_are_named(run):
 
 
 def disk_fills(run, leave_mb):
-    lab = run.cluster(failover="auto", env=ENV, start=False)
+    lab = run.cluster(failover="auto", is_new=False, env=ENV, start=False)
     n1 = lab.nodes[0]
     small_disk(n1, 900)
     lab.start()
@@ -229,7 +232,7 @@ def disk_full(run):
 @scenario
 def disk_low_under_declared_is_an_alarm(run):
     """A nearly full disk under `declared`: an alarm, nothing moves, and it ends."""
-    lab = run.cluster(env=ENV, start=False)
+    lab = run.cluster(failover="declared", env=ENV, start=False)
     n1 = lab.nodes[0]
     small_disk(n1, 900)
     lab.start()
@@ -254,8 +257,8 @@ def data_directory_vanishes(run):
     took = took_over(w, at, n1)
     n1.wait_logged("data directory is gone", "PostgreSQL ended")
     lab.wait_healthy()
-    _, gone = no_two_primaries_and_none_lost(w, lab, may_lose=True)
-    run.note(f"another one serves after {took:.0f} ms; {len(gone)} lost (asynchronous)")
+    no_two_primaries_and_none_lost(w, lab)
+    run.note(f"another one serves after {took:.0f} ms")
 
 
 @only_full
@@ -277,9 +280,8 @@ def disk_turns_read_only(run):
     at = labs.boottime_ns()
     n1.exec("mount", "-o", "remount,abort", f"{n1.dir}/data", check=False)
     took = took_over(w, at, n1)
-    acks, gone = no_two_primaries_and_none_lost(w, lab, may_lose=True)
-    run.note(f"another one serves after {took:.0f} ms; {len(acks)} acknowledged, "
-             f"{len(gone)} lost (asynchronous)")
+    acks, _ = no_two_primaries_and_none_lost(w, lab)
+    run.note(f"another one serves after {took:.0f} ms; {len(acks)} acknowledged")
 
 
 @alone

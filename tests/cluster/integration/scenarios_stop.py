@@ -1,4 +1,7 @@
-"""Agents that are told to end: a rolling update costs next to nothing, and loses nothing."""
+"""Agents that are told to end: a rolling update costs next to nothing, and loses nothing.
+
+Synchronous commits would hide a broken handover, so that is tried on the older defaults.
+"""
 import os
 import signal
 
@@ -11,7 +14,7 @@ AWAY_S = 3  # between a container's end and its successor's start
 
 def roll(run, failover):
     """Each agent is stopped (SIGTERM) and started in turn under 8 writers."""
-    lab = run.cluster(failover=failover, lease_ms=LEASE_MS)
+    lab = run.cluster(failover=failover, lease_ms=LEASE_MS, is_new=failover == "auto")
     w = run.writers(lab)
     outages, stops = [], []
     for n in lab.nodes:
@@ -84,7 +87,7 @@ def restart_and_reload_in_place(run):
 @only_full
 def on_stop_stop_hands_over_to_nobody(run):
     """HA_ON_STOP=stop under `declared`: writes wait for the same primary, nothing is lost."""
-    lab = run.cluster(env={"HA_ON_STOP": "stop"})
+    lab = run.cluster(failover="declared", env={"HA_ON_STOP": "stop"})
     w = run.writers(lab)
     n1 = lab.wait_primary()
     n1.stop_agent()

@@ -149,7 +149,7 @@ def sync_switchovers_lose_nothing(run):
 def a_commit_that_waited_is_not_shown_before_a_standby_has_it(run):
     """kill -9 of a primary in whose WAL lies a commit that no standby has: after the restart in
     place (declared) nobody sees the row before a standby has it."""
-    lab = run.cluster(nodes=2, witnesses=1, env={"HA_SYNC": "strict"})
+    lab = run.cluster(nodes=2, witnesses=1, failover="declared", env={"HA_SYNC": "strict"})
     n1, n2 = lab.databases
     wait_commits(lab, "held")
     n1.sql("CREATE TABLE seen (id int)")
@@ -229,7 +229,8 @@ def a_changed_rule_of_commits_is_put_back_and_the_guarantee_withdrawn(run):
 @scenario
 def foreign_standby_names_cost_no_promised_write(run):
     """Commits wait for two, and the agent cannot put the setting back: fewer, then a stranger."""
-    lab = run.cluster(lease_ms=30000, env={"HA_SYNC": "on", "HA_SYNC_COUNT": "2", "HA_SICK_MS": "0",
+    lab = run.cluster(lease_ms=30000, failover="declared",
+                      env={"HA_SYNC": "on", "HA_SYNC_COUNT": "2", "HA_SICK_MS": "0",
                                            "POSTGRESQL_CONF": "wal_sender_timeout=0"})
     n1, n2, n3 = lab.nodes
     wait_commits(lab, "held")

@@ -1,4 +1,7 @@
-"""Agents that are told to stop take turns. When all are told to, the primary stops first."""
+"""Agents that are told to stop take turns. When all are told to, the primary stops first.
+
+Synchronous commits would hide a broken handover, so that is tried on the older defaults.
+"""
 import signal
 import threading
 
@@ -55,13 +58,14 @@ def members_that_are_stopped_together_take_turns(run):
 
 @scenario
 def a_witness_takes_its_turn_too(run):
-    take_turns(run, run.cluster(nodes=2, witnesses=1))
+    take_turns(run, run.cluster(nodes=2, witnesses=1, failover="declared"))
 
 
 @scenario
 def after_a_shutdown_of_all_the_only_standby_has_every_commit(run):
     """The standby is told first, and the primary boots last."""
-    lab = run.cluster(nodes=2, witnesses=1, failover="auto", env={"HA_BOOT_GRACE_MS": "600000"})
+    lab = run.cluster(nodes=2, witnesses=1, failover="auto", is_new=False,
+                      env={"HA_BOOT_GRACE_MS": "600000"})
     primary, standby, witness = lab.nodes
     w = run.writers(lab)
     for node in standby, primary, witness:
