@@ -154,6 +154,12 @@ def wait_commits(lab, word, seconds=60):
     return labs.wait_for(f"commits to be: {word}", condition, seconds, saw=lambda: sync_of(lab))
 
 
+def wait_said(lab, verb, text):
+    """hactl may show what another agent knows, which hears of it with the next status message."""
+    labs.wait_for(f"hactl {verb} to say: {text}", lambda: text in lab.hactl(verb).stdout, 15,
+                  every=0.2, saw=lambda: lab.hactl(verb).stdout)
+
+
 def wait_short_lease(primary, length_ms):
     labs.wait_for("a short lease", lambda: 0 < primary.status()["lease_left_ms"] <= length_ms, 120)
 

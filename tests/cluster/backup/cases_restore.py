@@ -23,14 +23,14 @@ def a_dropped_table_is_restored_across_a_failover(run):
     check("(incr)" in said and "backup by n1" not in said, f"no standby has made it: {said}")
     wait_for("the port to close", lambda: ":8432" not in n1.exec("ss", "-ltn").stdout)
     check([b["type"] for b in run.listed()] == ["full", "incr"], f"listed: {run.listed()}")
-    run.says("Backup: last good 20", "status", status=None)
+    run.wait_status("Backup: last good 20")
 
     n1.process("archiver").kill(signal.SIGSTOP)
     for value in range(3):
         n1.sql(f"INSERT INTO orders VALUES ({-value}, 'never archived by n1')")
         close_segment(n1, value)
     wait_for("the standbys to have it",
-             lambda: all(n.sql("SELECT count(*) FROM marks") == "3" for n in (n2, n3)))
+             lambda: all(n.poll("SELECT count(*) FROM marks") == "3" for n in (n2, n3)))
     n1.power_off()
     new = lab.wait_successor(n1)
     new.sql("INSERT INTO orders VALUES (-9, 'on the next timeline')")
@@ -41,6 +41,9 @@ def a_dropped_table_is_restored_across_a_failover(run):
     run.says("from timeline 1 to ", "backups", "verify")
 
     kept = n3 if new is n2 else n2  # a standby of the old cluster, which comes back
+    end = new.sql("SELECT pg_current_wal_flush_lsn()")
+    wait_for("that standby to be past the target",
+             lambda: kept.sql(f"SELECT pg_last_wal_replay_lsn() >= '{end}'") == "t")
     run.found_again(moment, nodes=[n1, new], kept=[kept])
     lab.wait_primary(n1, seconds=180)
     check(n1.sql(SUM) == wanted, f"restored {n1.sql(SUM)}, wanted {wanted}")
@@ -48,13 +51,18 @@ def a_dropped_table_is_restored_across_a_failover(run):
     run.says("agent: restore -> backup", "audit", status=1)  # one agent is off
     check(n1.status()["cluster_id"] != old_id, "the cluster has the old id")
     wait_for("the new standby to stream", new.is_streaming, 120)
+    n1.sql("CREATE TABLE restored ()")
     kept.start()
     wait_for("the new cluster's first backup", lambda: (
         n1.status().get("backups", {}).get("backup", {}).get("is_good")), 120, every=0.3)
     check(len(glob.glob(f"{run.repository}/backup/*")) == 2, "both clusters have one stanza")
-    theirs = wait_for("the old member to answer", lambda: kept.status(check=False))
-    check(theirs["cluster_id"] == old_id and not kept.is_streaming() and not kept.is_writable(),
-          f"a member of the old cluster takes part: {theirs}")
+    wait_for("the old member to see another cluster",
+             lambda: kept.metric("hawser_other_cluster_agents") == 2)
+    wait_for("the old member's server", lambda: kept.sql("SELECT 1", check=False))
+    check(kept.status()["cluster_id"] == old_id, "the old member has joined the new cluster")
+    # The data tell, because a WAL receiver shows "streaming" for a moment even at a refused try.
+    check(kept.sql("SELECT pg_is_in_recovery(), to_regclass('restored')") == "t|",
+          "the old member takes writes, or has those of the new cluster")
     check(lab.writable() == [n1] and n1.sql(SUM) == wanted, "the old member has disturbed it")
 
 

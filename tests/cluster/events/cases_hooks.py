@@ -35,8 +35,10 @@ def check_switchover_was_announced(run, old, new, reign):
     check(f"{new.name} took over from {old.name}" in end["text"], end)
     run.wait_recorded("role_change", node=new.name, role="primary", reign=reign)
     run.wait_recorded("role_change", node=old.name, role="stopped", reign=reign - 1)
-    wait_for("the webhook", lambda: run.webhook.events("switchover_end"), 60)
     for kind, at in (("switchover_begin", reign - 1), ("switchover_end", reign)):
+        run.wait_recorded(kind, reign=at)
+        wait_for(f"{kind} at the webhook",
+                 lambda: any(e["reign"] == at for e in run.webhook.events(kind)))
         got = (run.recorded(kind, reign=at),
                [e for e in run.webhook.events(kind) if e["reign"] == at])
         check([len(events) for events in got] == [1, 1], f"{kind} did not come once: {got}")
@@ -67,13 +69,13 @@ def a_switchover_is_announced_once_although_receivers_fail_hang_and_flood(run):
         wait_for(f"{hook} to be ended", lambda h=hook: any(
             f"{h} failed at switchover_end: killed after" in text for text in failures(new, since)),
             60, saw=lambda: failures(new, since))
-    check(not processes_of(new, "4242"), "a process of the hook is left")
+    wait_for("the hook's processes to end", lambda: not processes_of(new, "4242"), 10)
     output = [line["msg"] for line in lines_of(new, since) if line["event"] == "hook_output"]
     check("moody: the pager is broken" in output, "a hook's output is not in the log")
     check(output.count("flooding: flood") == 20, f"{len(output)} lines of output are logged")
     check("hook_output" not in run.lab.hactl("log").stdout, "an observer reads what hooks print")
-    check(f"Hook on {old.name} (hactl log --postgres has its output): moody failed at "
-          in run.lab.hactl("status").stdout, "the status does not say it")
+    clusters.wait_said(run.lab, "status", f"Hook on {old.name} (hactl log --postgres has its "
+                       "output): moody failed at ")
     check(new.metric("hawser_hook_failing") == 1 and new.metric("hawser_hook_failures_total") >= 3,
           "the metrics do not say it")
     check(new.status()["reign"]["reign"] == reign and new.is_writable(), "the primary has moved")

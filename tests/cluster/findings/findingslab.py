@@ -5,7 +5,6 @@ from advice import live
 import clusters
 from clusters import labs
 from gateways import GatewayLab
-from harness import check
 from receiver import PORT, Mock
 
 MOCK = f"http://{labs.NET}.1:{PORT}"
@@ -40,7 +39,8 @@ def wait_healthy(lab, seconds=60):
 
 
 def check_status(lab, first_line, exit_status):
-    done = lab.hactl("status")
-    check(re.match(first_line, done.stdout) and done.returncode == exit_status,
-          f"exit status {done.returncode} after:\n{done.stdout}{done.stderr}")
-    return done.stdout
+    def said():
+        done = lab.hactl("status")
+        return re.match(first_line, done.stdout) and done.returncode == exit_status and done.stdout
+    return labs.wait_for(f"exit status {exit_status} after {first_line!r}", said, 10, every=0.2,
+                         saw=lambda: lab.hactl("status"))

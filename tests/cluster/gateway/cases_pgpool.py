@@ -237,8 +237,8 @@ def writes_follow_the_primary_wherever_it_goes(run, lab):
         run.note(f"{how}: open after {(opened - begun) / 1e6:.0f} ms; first write then through "
                  + ", ".join(f"{name} {v:.0f} ms" for name, v in ms.items())
                  + f"; longest read gap {t.gap_ms('R', begun):.0f} ms; {new.name}")
-        check(how in ("postmaster", "switch") or not g.is_attached(old),
-              f"{old.name} is attached: {g.nodes()}")
+        if how not in ("postmaster", "switch"):
+            g.wait_detached(old, 10)
         if how == "freeze":
             freeze(old, signal.SIGCONT)
         lab.heal()

@@ -48,8 +48,8 @@ def a_standby_without_the_end_of_an_orderly_stop_waits_for_the_primary(run):
     insert(n1, 20)
     n1.stop_agent()
     n2.start()
-    said = wait_status(lab, "that the last primary is known to have had")
-    check(f"At risk in a switchover: what only {n1.name} has" in said, f"no warning in: {said}")
+    wait_status(lab, "that the last primary is known to have had")
+    wait_status(lab, f"At risk in a switchover: what only {n1.name} has")
     n1.start()
     check_rows(lab.wait_healthy(), 20)
 

@@ -6,7 +6,7 @@ import json
 import os
 import signal
 
-from clusters import labs, wait_settled
+from clusters import labs, wait_said, wait_settled
 from harness import check, only_full, scenario
 from scenarios_sick import fill, small_disk, wait_ballast
 
@@ -84,7 +84,7 @@ def a_killed_postmaster_loses_nothing(run):
             f"{archive}/{name}"), 90)
         check(not lag.was_rebuilt(), "the old primary was rebuilt")
     check(not any("archive_hole" in n.log_text() for n in lab.nodes), "the archive has a hole")
-    check("bytes carried, 0 left behind" in lab.hactl("history").stdout, "the history is silent")
+    wait_said(lab, "history", "bytes carried, 0 left behind")
 
 
 @only_full

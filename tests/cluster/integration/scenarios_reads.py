@@ -6,7 +6,7 @@ import re
 import struct
 import sys
 
-from clusters import labs, wait_settled
+from clusters import labs, wait_said, wait_settled
 from harness import ROOT, check, scenario
 
 sys.path.insert(0, f"{ROOT}/tests/cluster/fence")
@@ -191,7 +191,7 @@ def reads_on_a_standby_see_every_acknowledged_commit(run):
         check(reader.value(READ) == value, "stale after the switchover")
     labs.wait_for("the metric", lambda: n3.metric("hawser_fresh_read_waits_total") > len(WAYS))
     check(n3.metric("hawser_fresh_read_refusals_total") == 0, "a read was refused")
-    check("sees every commit" in lab.hactl("guarantee").stdout, "hactl guarantee does not say so")
+    wait_said(lab, "guarantee", "sees every commit")
 
 
 def switch_over_under(lab, to, readers, value):

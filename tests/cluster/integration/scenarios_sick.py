@@ -6,7 +6,7 @@ import os
 import signal
 import subprocess
 
-from clusters import labs, no_two_primaries_and_none_lost, wait_settled
+from clusters import labs, no_two_primaries_and_none_lost, wait_said, wait_settled
 from harness import Missing, Skip, alone, check, only_full, scenario
 
 SICK_MS = 3000
@@ -207,7 +207,7 @@ def disk_fills(run, leave_mb):
     took = took_over(w, at, n1)
     gap = labs.outage_ms(w.acks(), at, within_s=took / 1000 + 1)
     check("PANIC" not in n1.log_text(), "PostgreSQL came to its PANIC")
-    check("switchover" in lab.hactl("history").stdout, "no switchover in the history")
+    wait_said(lab, "history", "switchover")
     n1.wait_logged("removing the ballast file")
     n1.exec("rm", "-f", f"{n1.dir}/data/foreign")  # a standby, too, needs room
     lab.wait_healthy()

@@ -3,14 +3,8 @@ import os
 import signal
 import subprocess
 
-from clusters import labs, no_two_primaries_and_none_lost, sync_of, wait_commits
+from clusters import labs, no_two_primaries_and_none_lost, sync_of, wait_commits, wait_said
 from harness import check, only_full, scenario
-
-
-def wait_said(lab, verb, text):
-    """hactl may show what another agent knows, which hears of it with the next status message."""
-    labs.wait_for(f"hactl {verb} to say: {text}", lambda: text in lab.hactl(verb).stdout, 5,
-                  saw=lambda: lab.hactl(verb).stdout)
 
 
 def local_sql(node, text):

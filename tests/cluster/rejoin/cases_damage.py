@@ -102,7 +102,8 @@ def a_damaged_standby_is_named_gets_no_reads_and_does_not_take_over(run):
     doctor = lab.hactl("doctor")
     check(doctor.returncode == 1 and "Damaged" in doctor.stdout, doctor.stdout)
     wait_for("the event", lambda: "data_damaged" in lab.hactl("--json", "log").stdout)
-    check((damaged.http("/replica")[0], sound.http("/replica")[0]) == (503, 200), "its readers")
+    check(damaged.http("/replica")[0] == 503, "the damaged standby gets reads")
+    wait_for("the sound standby to get reads", lambda: sound.http("/replica")[0] == 200)
 
     damaged.stop_agent()
     damaged.start()

@@ -85,14 +85,15 @@ def lost_commits_are_counted_shown_and_kept_until_they_are_discarded(run):
     dump = old.exec(f"{BIN}/pg_waldump", "-p", f"{shown['directory']}/wal", "-t", "1", "-s",
                     case["fork_lsn"], check=False).stdout
     check(dump.count("desc: INSERT") >= 9, f"the kept WAL lacks rows: {dump[-2000:]}")
-    check(f"diverged show {case['id']}" in hactl(lab, "events"), "there is no event")
+    wait_for("the event", lambda: f"diverged show {case['id']}" in hactl(lab, "events"))
     check("needs HA_DIVERGED=data" in hactl(lab, "diverged", "open", case["id"], status=4), "open")
 
     old.power_off()
     old.start()
     wait_back(lab, old)
     for verb in "status", "doctor":
-        check("keeps 8 commits" in hactl(lab, verb, status=None), f"hactl {verb} does not say it")
+        wait_for(f"hactl {verb} to say it",
+                 lambda: "keeps 8 commits" in hactl(lab, verb, status=None))
     check(old.metric("hawser_diverged_commits") == 8, "the metric does not show it")
     check(old.http("/hawser/diverged")[0] == 401, "anybody may list the cases")
     check("no member has a case" in hactl(lab, "diverged", "discard", "../state", status=4), "id")

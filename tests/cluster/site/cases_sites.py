@@ -48,6 +48,7 @@ def sites_change_roles(run):
     wait_for("one sender, with TLS and the slot",
              lambda: primary.sql(SENDERS) == f"{leader.ip}|t|other_site")
     takes_no_writes(s.b)
+    wait_for("the other standby to get reads", lambda: other.http("/replica")[0] == 200)
     codes = [n.http(path)[0] for n in (leader, other)
              for path in ("/standby-leader", "/leader", "/primary", "/replica")]
     check(codes == [200, 200, 503, 503, 503, 503, 503, 200], f"Patroni's checks: {codes}")
