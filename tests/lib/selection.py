@@ -21,15 +21,13 @@ def keys_of(table):
     return {test for tests in table.values() for test in tests}
 
 
-def mark_tiers(items):
-    default, in_ci = keys_of(features.TESTS), keys_of(features.IN_CI)
-    for item in items:
-        if key_of(item) in default:
-            item.add_marker("default")
-        elif key_of(item) in in_ci:
-            item.add_marker("ci")
-        elif not tiers_of(item):
-            item.add_marker("wide")
+def pytest_itemcollected(item):
+    if key_of(item) in keys_of(features.TESTS):
+        item.add_marker("default")
+    elif key_of(item) in keys_of(features.IN_CI):
+        item.add_marker("ci")
+    elif not tiers_of(item):
+        item.add_marker("wide")
 
 
 def is_named(item, name):
@@ -87,7 +85,8 @@ def choose(items, options):
     if options.part == "second":
         by_id = {item.nodeid: item for item in items}
         return [by_id[nodeid] for nodeid in sequel.take(ROOM, "tests")]
-    refuse_unknown(items, options.names)
+    if items:
+        refuse_unknown(items, options.names)
     # Those that need the machine to themselves come last, when the others have ended anyway.
     here, there = divide(sorted(items, key=lambda item: bool(item.get_closest_marker("alone"))),
                          options)
@@ -114,10 +113,10 @@ def pytest_generate_tests(metafunc):
                              ids=lambda n: f"again{n}")
 
 
-@pytest.hookimpl(tryfirst=True)
+@pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config, items):
+    """After pytest has applied -k, so that only what will run counts as due."""
     options = config.option
-    mark_tiers(items)
     chosen = choose(items, options)
     for first in [item for item in items if item.get_closest_marker("prerequisite")]:
         at = next((i for i, item in enumerate(chosen) if item.module is first.module), None)

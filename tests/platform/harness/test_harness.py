@@ -185,6 +185,11 @@ def test_pieces_take_the_stalest_test_and_end_with_a_whole_pass(copy):
     assert (copy / "closed").read_text().split()[::2] == ["is_first", "is_second", "is_first"]
 
 
+def test_only_the_chosen_tests_are_still_to_pass(copy):
+    lines = run(copy, [GOOD, BAD, LONG], "--full", "--resume", "-k", "is_good or is_bad")[1]
+    assert "still to pass on no commit: 1" in lines
+
+
 def test_an_interrupted_run_keeps_its_results_and_a_second_try_is_named(copy):
     with begin(copy, [GOOD, BAD, ENDLESS], "--full", "--resume") as process:
         wait_for("it to begin", (copy / "began").exists)
