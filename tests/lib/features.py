@@ -89,7 +89,23 @@ IN_CI = {
     "findings and notifications": [
         "findings no_agent_is_green_without_a_gateway_or_while_writes_are_refused"],
     "rotation of secrets": ["security all_secrets_are_rotated_under_a_writer"],
-    "status page": ["ui a_switchover_is_made_by_keyboard_and_shown_live"],
+    "status page": ["ui a_switchover_is_made_by_keyboard_and_shown_live",
+                    "ui a_silent_agent_is_never_shown_as_fine"],
+    "consent at a terminal": ["api at_a_terminal_a_deed_waits_for_a_yes"],
+    "a hook's veto": ["events after_a_veto_another_member_takes_over"],
+    "restore drill": [
+        "backup a_drill_leaves_a_younger_tablespace_and_the_paths_of_settings_alone"],
+}
+# Entries about S1 to S5 in each suite's file `breaks`, whose scenario must stay in CI.
+BREAKS_IN_CI = {
+    "api": ["never-asks"],
+    "backup": ["target-ignored", "drill-unconfined"],
+    "events": ["veto-ignored"],
+    "fence": ["cancelled-wait", "cancelled-prepared"],
+    "gateway": ["cancel-in-tls", "pipeline-runs-on"],
+    "integration": ["founds-for-itself", "handover-at-once", "nothing-fences", "lease-too-long",
+                    "outlives-its-agent", "read-does-not-wait", "read-takes-old-answer"],
+    "ui": ["never-stale"],
 }
 
 # The suites that tools/dev/suites.py marks run in a Debian 13, except for these files, whose tests

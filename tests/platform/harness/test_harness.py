@@ -11,6 +11,7 @@ from contextlib import ExitStack
 
 import pytest
 
+import breaks
 import features
 import lab as labs
 import queueing
@@ -162,11 +163,27 @@ def test_every_folder_with_tests_is_a_suite():
     assert {os.path.relpath(path.parent, ROOT) for path in files} == {*BY_FOLDER}
 
 
-def test_every_feature_has_a_test_in_ci():
+@pytest.fixture(scope="module")
+def in_ci():
     listed = labs.run("./test", "--no-build", "default", "ci", "--list", cwd=ROOT).stdout
-    found = {" ".join(line.split()[:2]) for line in listed.splitlines()}
+    return {" ".join(line.split()[:2]) for line in listed.splitlines()}
+
+
+def test_every_feature_has_a_test_in_ci(in_ci):
     for feature, tests in (features.TESTS | features.IN_CI).items():
-        assert tests and not set(tests) - found, feature
+        assert tests and not set(tests) - in_ci, feature
+
+
+def test_the_breaks_of_guarantees_keep_their_tests_in_ci(in_ci):
+    for suite, names in features.BREAKS_IN_CI.items():
+        entries = {e["name"]: e for e in breaks.read_list(f"{ROOT}/tests/cluster/{suite}/breaks")}
+        for name in names:
+            tests = {f"{suite} {word}" for word in (*entries[name]["run"].split(),
+                                                    entries[name]["check"])}
+            assert tests & in_ci, name
+    mutants = pathlib.Path(ROOT, "tests/sim/mutants/list").read_text()
+    units = {f"unit {name}" for name in re.findall(r"\| tests/unit/(\w+)$", mutants, re.M)}
+    assert units and not units - in_ci
 
 
 def commit(copy):
