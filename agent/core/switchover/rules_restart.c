@@ -16,6 +16,7 @@
 #include "base/require.h"
 
 #define OVER MACHINE_BIT(RESTART_NONE)
+#define GATE_MS 10000
 
 static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 
@@ -222,6 +223,15 @@ tell_failed_start(struct core *core, struct effect_list *fx)
     finish(core, fx, HA_EFAILED, REASON_START_FAILED, text);
 }
 
+/* A primary with synchronous commits lets clients in when its standbys are back. The restart has
+ * succeeded even if the standbys stay away. */
+static bool
+awaits_gate(const struct core *core)
+{
+    return core->sync.is_closed && !core_is_stopping(core) &&
+           mono_sub(core->now, core->restart.machine.since) < GATE_MS;
+}
+
 void
 restart_step(struct core *core, struct effect_list *fx)
 {
@@ -229,7 +239,7 @@ restart_step(struct core *core, struct effect_list *fx)
         return;
     }
     if (core->restart.machine.state == RESTART_START && core->pg.run == PG_RUN_UP &&
-        core->server.op == PG_OP_NONE) {
+        core->server.op == PG_OP_NONE && !awaits_gate(core)) {
         finish(core, fx, HA_OK, REASON_NONE, "");
     } else if (core->restart.machine.state == RESTART_START &&
                core->server.start_failures >= START_FAILURES_MAX) {
