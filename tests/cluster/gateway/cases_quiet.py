@@ -328,6 +328,7 @@ def a_gateway_that_hears_no_agent_ends_a_hold_at_its_deadline(run):
     node.stop_agent()
     node.start()
     end_loads(run, loads)
+    gateway.exec("nft", "delete table inet deaf")
 
 
 @only_full

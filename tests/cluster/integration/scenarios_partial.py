@@ -14,6 +14,7 @@ from clusters import (labs, no_two_primaries_and_none_lost, raft_leader, wait_co
 from harness import check, let_pass, scenario, wait_for
 
 AGENT, POSTGRES, HTTP = 7420, 5432, 8008
+WRITES_AFTER_CUT_MS = 4000  # a short lease would end before a cut primary has taken one more write
 ROLES = ("primary", "standby", "third")
 FAULTS = ([("link", a, b) for a, b in itertools.combinations(ROLES, 2)]
           + [("one way", a, b) for a, b in itertools.permutations(ROLES, 2)]
@@ -212,7 +213,7 @@ def a_successor_with_a_closed_port_gives_the_role_back(run):
 @scenario
 def the_primary_before_brings_what_only_a_closed_port_has(run):
     """The third member lacks a commit, and the old primary has WAL beyond its successor's fork."""
-    lab = run.cluster(failover="auto", env={"HA_SYNC": "quorum", "HA_SICK_MS": "3000"})
+    lab = run.cluster(lease_ms=WRITES_AFTER_CUT_MS, env={"HA_SICK_MS": "3000"})
     n1, n2, n3 = lab.nodes
     wait_commits(lab, "held")
     shut(n2, "in", POSTGRES)
@@ -236,7 +237,7 @@ def the_primary_before_brings_what_only_a_closed_port_has(run):
 @scenario
 def commits_that_wait_leave_room_for_the_standby_that_they_wait_for(run):
     """They are a superuser's, which takes the reserved connections too."""
-    lab = run.cluster(nodes=2, witnesses=1, failover="auto",
+    lab = run.cluster(nodes=2, witnesses=1, failover="auto", lease_ms=WRITES_AFTER_CUT_MS,
                       env={"HA_SYNC": "quorum", "POSTGRESQL_CONF": "max_connections=20"})
     n1, n2, _ = lab.nodes
     wait_commits(lab, "held")
