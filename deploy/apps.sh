@@ -73,15 +73,20 @@ create_app_secrets() {
 }
 
 create_role_and_database() {
-    local verifier has
+    local verifier has limit
     verifier=$(label_of_secret "${STACK}_password_$1" hawser.verifier)
     [[ $verifier =~ ^SCRAM-SHA-256[A-Za-z0-9+/=:$]+$ ]] || die "the secret ${STACK}_password_$1 has no verifier"
     has=$(has_role "$1")
     if [ "$has" = 0 ]; then
-        as_superuser "CREATE ROLE \"$1\" LOGIN PASSWORD '$verifier'" >/dev/null
+        as_superuser "CREATE ROLE \"$1\" LOGIN CONNECTION LIMIT ${HAWSER_APP_CONNECTIONS:--1}
+            PASSWORD '$verifier'" >/dev/null
     else
         say "the role $1 exists, and keeps its password"
     fi
+    limit=$(as_superuser "SELECT rolconnlimit FROM pg_catalog.pg_roles WHERE rolname = '$1'")
+    [[ $limit != [0-9]* ]] ||
+        say "the role $1 may have $limit connections, so that it locks no other application out. To change that:" \
+            "$(me hactl query -c) 'ALTER ROLE \"$1\" CONNECTION LIMIT $limit'"
     has=$(has_database "$1")
     [ "$has" != 0 ] || as_superuser "CREATE DATABASE \"$1\" OWNER \"$1\"" >/dev/null
     # Other applications stay out. Rights that somebody has set since stay as they are.

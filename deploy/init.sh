@@ -104,6 +104,7 @@ put_sizes() {
     ((megabytes < 1750)) || sessions=50
     ((megabytes < 3500)) || sessions=100
     put PGPOOL_NUM_INIT_CHILDREN "$sessions"
+    put HAWSER_APP_CONNECTIONS $((sessions * 3 / 4)) # others still get in when only one gateway is left
     put POSTGRESQL_CONF "max_connections=$((sessions > 32 ? 3 * sessions : 100))"
 }
 

@@ -36,6 +36,7 @@ static const struct {
     {ALL, "HAWSER_VOLUME", "^[A-Za-z][A-Za-z0-9_.-]+$", "allowed: the name of a Docker volume"},
     {ALL, "HAWSER_MEMORY", "^([1-9][0-9]{0,3}[Gg]|([3-9][0-9]{2}|[1-9][0-9]{3,6})[Mm])[Bb]$",
         "allowed: a size such as 4GB or 1536MB, of at least 300MB"},
+    {ALL, "HAWSER_APP_CONNECTIONS", "^[1-9][0-9]{0,4}$", "allowed: a number from 1 to 99999"},
     {ALL, "HAWSER_LOG_SIZE", "^[1-9][0-9]{0,3}[MmGg][Bb]$", "allowed: a size such as 100MB or 1GB"},
     {BOUNCER, "PGBOUNCER_PUBLISH_MODE", NULL, NULL},
     {BOUNCER, "PGBOUNCER_ENDPOINT_MODE", NULL, NULL},

@@ -288,6 +288,39 @@ find_one_gateway(const struct finder *f)
     }
 }
 
+void
+find_all_gateways_full(const struct finder *f)
+{
+    const struct gateway_roll *roll = roll_of(f);
+    const struct picture_member *primary = f->picture->leader;
+    unsigned n_sessions = 0;
+
+    for (const struct gateway_entry *g = roll->at; g < roll->at + roll->n; g++) {
+        if (g->kind != GATEWAY_KIND_PGPOOL || gateway_roll_has_vanished(g, f->picture->now)) {
+            continue;
+        }
+        if (g->sessions_full == 0) {
+            return;
+        }
+        n_sessions += g->sessions_full;
+    }
+    if (n_sessions == 0 || serving_since(f).ms == 0) {
+        return;
+    }
+    const struct room_facts *room = &primary->status.pg.room;
+    char who[ROOM_NAME_MAX + 40] = "";
+
+    if (room->n_sessions != 0) {
+        (void)snprintf(
+            who, sizeof who, "; the role %s has %u", room->busiest_role, room->n_sessions);
+    }
+    finding_advise(
+        finding_add(f, NULL, "All %u sessions of the gateways are in use%s", n_sessions, who),
+        "Restart that application, and limit it with `ALTER ROLE ... CONNECTION "
+        "LIMIT`. " FULL_TO_DO,
+        NULL);
+}
+
 /* PCP is asked seldom, so it counts only for gateways that do not probe. */
 void
 find_full_gateways(const struct finder *f)

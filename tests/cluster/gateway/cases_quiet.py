@@ -24,7 +24,7 @@ def start(lab):
     settle(lab)
 
 
-sharing = sharing_one(start, gateways=0, bouncers=3, lease_ms=LEASE_MS,
+sharing = sharing_one(start, gateways=0, bouncers=3, lease_ms=LEASE_MS, failover="declared",
                       env={"HA_PAUSE_MS": LONGEST})
 
 
@@ -328,6 +328,7 @@ def a_gateway_that_hears_no_agent_ends_a_hold_at_its_deadline(run):
     node.stop_agent()
     node.start()
     end_loads(run, loads)
+    gateway.exec("nft", "delete table inet deaf")
 
 
 @only_full

@@ -1,0 +1,174 @@
+/*
+ * The findings about what one statement can do to the disks and the standbys (S6).
+ */
+#include <stdio.h>
+
+#include "agent/api/findings/finders.h"
+
+#define ORPHANS_LEAST (16U << 20)
+#define FREE_TO_DO                                                                                 \
+    "Enlarge the disk, remove other files from it, or DROP or TRUNCATE a table. Delete nothing "   \
+    "in PGDATA by hand."
+
+/* The member whose disk has put the primary at that stage; NULL at any other stage. */
+static const struct picture_member *
+fullest_at(const struct picture *p, enum room_stage stage)
+{
+    if (p->leader == NULL || p->leader->status.pg.room.stage != stage) {
+        return NULL;
+    }
+    const size_t place = p->leader->status.pg.room.fullest;
+    const struct picture_member *m =
+        place == 0 || place > HA_MEMBER_SLOTS
+            ? NULL
+            : picture_member_at(p, p->core->state.members[place - 1].address);
+
+    return m != NULL ? m : p->leader;
+}
+
+/* Equal disks take turns at being the fullest, so the finding is about the cluster. */
+static void
+find_stage(const struct finder *f, enum room_stage stage, const char *what)
+{
+    const struct picture_member *m = fullest_at(f->picture, stage);
+
+    if (m != NULL) {
+        finding_advise(finding_add(f,
+                                   NULL,
+                                   "%s, because the disk of %s has only %llu MB free",
+                                   what,
+                                   m->name,
+                                   (unsigned long long)(m->status.disk_free >> 20)),
+                       FREE_TO_DO,
+                       NULL);
+    }
+}
+
+void
+find_no_room(const struct finder *f)
+{
+    find_stage(f, ROOM_NO_ROWS, "Tables take no more rows");
+}
+
+void
+find_reserve_reached(const struct finder *f)
+{
+    find_stage(f, ROOM_NO_LARGE, "Large statements fail");
+}
+
+void
+find_failed_statements(const struct finder *f)
+{
+    EACH_MEMBER(m, f->picture)
+    {
+        const struct room_facts *room = &m->status.pg.room;
+
+        if (!m->is_fresh || !room->has_failed || m->status.pg.run != PG_RUN_UP) {
+            continue;
+        }
+        json_t *finding = finding_add(f,
+                                      m->address,
+                                      "A statement%s%s has failed for want of room on %s",
+                                      room->failed_in[0] != 0 ? " in the database " : "",
+                                      room->failed_in,
+                                      m->name);
+
+        if (m->status.has_reserve) {
+            finding_advise(finding,
+                           "Correct that statement, or enlarge the disks. The log has it:",
+                           "hactl log --postgres");
+        } else {
+            finding_advise(finding,
+                           "The next one could stop all writes. So that it fails alone, type:",
+                           "hactl settings set HA_STATEMENT_RESERVE=auto");
+        }
+    }
+}
+
+void
+find_unknown_room(const struct finder *f)
+{
+    EACH_MEMBER(m, f->picture)
+    {
+        const struct status *st = &m->status;
+
+        if (!m->is_fresh || !st->has_reserve) {
+            continue;
+        }
+        if (st->is_room_unknown || st->pg.room.stage == ROOM_UNWATCHED) {
+            finding_advise(finding_add(f,
+                                       m->address,
+                                       "No statement is held to the room of %s: %s",
+                                       m->name,
+                                       st->is_room_unknown
+                                           ? "its file system does not say how much is free"
+                                           : "ha_fence cannot watch this build of PostgreSQL"),
+                           "Look at that disk with `df`, and use a usual file system and "
+                           "PostgreSQL. To do without the reserve, set HA_STATEMENT_RESERVE=off.",
+                           NULL);
+        }
+    }
+}
+
+void
+find_full_standbys(const struct finder *f)
+{
+    EACH_MEMBER(m, f->picture)
+    {
+        const struct status *st = &m->status;
+        char command[HA_NAME_MAX + 32];
+
+        if (m->is_fresh && st->pg.room.is_full && st->rule == RULE_STANDBY_DOES_NOT_START) {
+            (void)snprintf(command, sizeof command, "hactl reinit %s --wait", m->name);
+            finding_advise(
+                finding_add(
+                    f, m->address, "The disk of %s is full, so its standby is down", m->name),
+                "Enlarge that disk, or remove other files; the standby then starts by itself. If "
+                "the primary's data are smaller again, copy them anew:",
+                command);
+        }
+    }
+}
+
+void
+find_ending_servers(const struct finder *f)
+{
+    EACH_MEMBER(m, f->picture)
+    {
+        if (m->is_fresh && m->status.pg.keeps_ending[0] != 0 && !m->status.pg.room.is_full) {
+            finding_advise(finding_add(f,
+                                       m->address,
+                                       "PostgreSQL on %s ends soon after each start: FATAL: %s",
+                                       m->name,
+                                       m->status.pg.keeps_ending),
+                           "Remove that cause; `hactl log --postgres` has the details.",
+                           NULL);
+        }
+    }
+}
+
+/* Standbys have the same files, and find them each in its own scrub. */
+void
+find_orphaned_files(const struct finder *f)
+{
+    const struct picture_member *most = NULL;
+    uint64_t bytes = ORPHANS_LEAST;
+
+    EACH_MEMBER(m, f->picture)
+    {
+        if (m->is_fresh && m->status.pg.scrub.orphan_bytes >= bytes) {
+            most = m;
+            bytes = m->status.pg.scrub.orphan_bytes;
+        }
+    }
+    if (most != NULL) {
+        finding_advise(finding_add(f,
+                                   NULL,
+                                   "%llu MB of files on %s belong to no table",
+                                   (unsigned long long)(bytes >> 20),
+                                   most->name),
+                       "A crash or a failover has left them. To check them again on each member, "
+                       "and remove them, type:",
+                       "hactl scrub remove-orphans --wait");
+    }
+}
