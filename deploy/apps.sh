@@ -86,7 +86,7 @@ create_role_and_database() {
     limit=$(as_superuser "SELECT rolconnlimit FROM pg_catalog.pg_roles WHERE rolname = '$1'")
     [[ $limit != [0-9]* ]] ||
         say "the role $1 may have $limit connections, so that it locks no other application out. To change that:" \
-            "$(me hactl query -c) 'ALTER ROLE \"$1\" CONNECTION LIMIT $limit'"
+            "hactl query --pinned -c 'ALTER ROLE \"$1\" CONNECTION LIMIT $limit'"
     has=$(has_database "$1")
     [ "$has" != 0 ] || as_superuser "CREATE DATABASE \"$1\" OWNER \"$1\"" >/dev/null
     # Other applications stay out. Rights that somebody has set since stay as they are.

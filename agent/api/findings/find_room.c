@@ -4,8 +4,10 @@
 #include <stdio.h>
 
 #include "agent/api/findings/finders.h"
+#include "store/state/reign_cause.h"
 
 #define ORPHANS_LEAST (16U << 20)
+#define STEP_DOWN_SHOWN_MS 900000
 #define FREE_TO_DO                                                                                 \
     "Enlarge the disk, remove other files from it, or DROP or TRUNCATE a table. Delete nothing "   \
     "in PGDATA by hand."
@@ -108,6 +110,32 @@ find_unknown_room(const struct finder *f)
                            NULL);
         }
     }
+}
+
+/* The history has a switchover like any other, so only the former primary knows that nobody has
+ * asked for it. */
+void
+find_step_down(const struct finder *f)
+{
+    const struct core *core = f->picture->core;
+    const struct reign_row *next = state_reign(&core->state, core->sick.left_reign + 1);
+    const struct picture_member *primary = f->picture->leader;
+
+    if (core->sick.left_reign == 0 || next == NULL || primary == NULL || primary->is_self ||
+        reign_cause_of(next) != REIGN_CAUSE_PLANNED ||
+        f->picture->wall_ms > next->wall_ms + STEP_DOWN_SHOWN_MS) {
+        return;
+    }
+    finding_advise(finding_add(f,
+                               core->config.address,
+                               "%s has handed over, because %s; %s is the primary",
+                               core->config.name,
+                               core->sick.left_verdict == HEALTH_DISK_LOW
+                                   ? "its disk was nearly full"
+                                   : "its data were damaged",
+                               primary->name),
+                   "Look at the disk of that machine.",
+                   "hactl events");
 }
 
 void

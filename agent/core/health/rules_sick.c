@@ -41,6 +41,13 @@ rules_health(struct core *core, struct effect_list *fx)
     const uint8_t before = core->sick.verdict;
     char why[HA_WHY_MAX];
 
+    if (core->sick.is_leaving && core->sick.left_reign != core->state.reign) {
+        core->sick.left_reign = core->state.reign;
+        core->sick.left_verdict = before;
+    } else if (!core->sick.is_leaving && core->sick.left_reign == core->state.reign &&
+               core->state.handover == 0 && !core->state.is_vacant) {
+        core->sick.left_reign = 0;
+    }
     if (core->pg.run != PG_RUN_UP) {
         health_reset(&core->health);
     }

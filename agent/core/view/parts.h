@@ -269,10 +269,12 @@ struct room {
 };
 
 struct sick {
-    uint8_t verdict;   /* enum health_verdict, of this step */
-    bool is_leaving;   /* a holder that asks to be relieved */
-    bool is_killed;    /* until it is gone, no lease is asked for */
-    bool was_disk_low; /* when PostgreSQL ended */
+    uint8_t verdict;      /* enum health_verdict, of this step */
+    bool is_leaving;      /* a holder that asks to be relieved */
+    uint64_t left_reign;  /* the last that it has begun to hand over so; 0 = none */
+    uint8_t left_verdict; /* at that time; a server that was well had damaged data */
+    bool is_killed;       /* until it is gone, no lease is asked for */
+    bool was_disk_low;    /* when PostgreSQL ended */
     /* The reign that it ends because it is unreachable, until standbys follow anybody again. */
     uint64_t unreachable_reign;
     struct mono stands_back_until; /* status.stands_back */

@@ -29,7 +29,7 @@ def test_an_application_outlasts_a_power_loss(place):
             nas.admit(f"{reader.dir}/deploy/backup-key.pub")
             hour.at_a_terminal(reader, init, nas.repository, nas.topic, "")
             assert "restored in a drill" in reader.shell(deploy, seconds=900)
-            reader.shell(f"{add} >shop.yml")
+            assert "CONNECTION LIMIT" in reader.shell(f"{add} 2>&1 >shop.yml")
             app = neighbours.Miniflux(lab, read(f"{reader.dir}/shop.yml"), lab.nodes[2])
             seconds = hour.lose_the_primary(lab, reader, nas, app)
             place.note(f"Miniflux wrote again after {seconds:.1f} s")
