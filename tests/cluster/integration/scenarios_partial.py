@@ -245,8 +245,8 @@ def commits_that_wait_leave_room_for_the_standby_that_they_wait_for(run):
     lab.cut(n1)
     n1.sql("SET synchronous_commit = local; INSERT INTO t VALUES (0)", check=False)
     n1.power_off()
-    lab.heal()
     wait_for("n2 to take over", lambda: n2.http("/primary")[0] == 200)
+    lab.heal()  # not earlier, because the kernel would still deliver the last commit
     clients = []
 
     def is_full():
