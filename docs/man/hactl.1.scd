@@ -550,12 +550,14 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 
 	Example: hactl reinit n3 *--wait*
 
-*scrub* [start|cancel] [NODE...]
+*scrub* [start|cancel|remove-orphans] [NODE...]
 	Show when each member's data last passed a scrub, and how far a running one is. Exit 1 if
 	a member is damaged, or its scrub was given up.
 
 	scrub start: Have these members, or all, read their data through, one at a time. With
 	*--wait*, show the progress and then the result.
+
+	scrub remove-orphans: The same, and remove the files that belong to no table.
 
 	scrub cancel: End their scrubs, unless a healing needs them. HA\_SCRUB\_EVERY then begins
 	none for a day.

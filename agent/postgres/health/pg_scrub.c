@@ -339,7 +339,7 @@ pass(struct postgres *pg)
            f->lacks_checksums ? "; without data checksums, changed bytes cannot be found" : "");
     f->passed_s = clock_wall_ms() / 1000;
     f->has_read_cache = pg->scrub->at.sweep.has_read_cache;
-    f->orphan_bytes = pg->scrub->at.orphan_bytes;
+    f->orphan_bytes = pg->scrub->errand.at.orphan_bytes;
     f->is_owed = f->is_unproven = false;
     end(pg, "");
     save(pg);

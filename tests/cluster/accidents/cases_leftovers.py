@@ -20,7 +20,7 @@ def a_tablespace_needs_its_directory_on_each_standby(run):
     lab = run.cluster(lease_ms=6000)
     n1, n2, n3 = lab.nodes
     os.mkdir(f"{run.dir}/d")
-    path = f"{run.dir}/d/it's"
+    path = f"{run.dir}/d/a b"
     create = f"CREATE TABLESPACE big LOCATION $${path}/$$"
     give_directory(n1, path)
     give_directory(n2, path)
@@ -36,9 +36,8 @@ def a_tablespace_needs_its_directory_on_each_standby(run):
     wait_for("the status to have the FATAL", lambda: (
         f'directory "{path[:40]}' in lab.hactl("status").stdout), every=0.5,
         saw=lambda: lab.hactl("status").stdout)
-    give_directory(n3, path)
+    advice.follow(lab, "server_keeps_ending", before=lambda _: give_directory(n3, path))
     wait_for("n3 to have the table", lambda: n3.sql("TABLE t", check=False) == "1")
-    advice.wait_over(lab, "server_keeps_ending")
 
 
 def open_transaction(node, *statements):
@@ -87,9 +86,9 @@ def files_of_no_table_are_named_and_removed_on_request(run):
         psql.stdin.write("COMMIT;\n")
     lab.hactl("scrub", "cancel", standby.name, check=True)
     wait_for("the scrub to end", lambda: standby.metric("hawser_scrub_total_bytes") == 0)
-    check(orphan_mb(lab, "remove-orphans", primary.name, standby.name) == [0, 0], "some are left")
+    advice.follow(lab, "orphaned_files")
     check(not os.listdir(no_database), "the file of no database is left")
-    for node in (primary, standby):
+    for node in lab.nodes:
         size = int(node.sql("CHECKPOINT", "SELECT pg_database_size('postgres')")) >> 20
         check(size < 20, f"{node.name} still has {size} MB")
         check(node.sql("SELECT count(*) FROM (TABLE t UNION ALL TABLE coming) a") == "3072",

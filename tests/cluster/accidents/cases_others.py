@@ -3,6 +3,7 @@ import contextlib
 
 import psycopg
 
+import advice
 import lab as labs
 from accidentlab import READ_PORT, Cluster, at_once, outcome, situation
 from harness import check, scenario, wait_for
@@ -27,13 +28,12 @@ def an_application_that_leaks_sessions_is_limited_or_named(run):
 
         site.sql("ALTER ROLE shop CONNECTION LIMIT -1")
         with contextlib.suppress(psycopg.OperationalError):
-            for _ in range(15):
+            for _ in range(16):
                 leak()
         status = site.wait_status("the role shop has")
         first = status.partition("\n")[0]
         check("the role shop has" in first and not first.startswith("Writes work"), status)
-        leaked.close()
-        site.wait_status("Writes work")
+        advice.follow(site.lab, "gateways_full", before=lambda _: leaked.close())
 
 
 def while_held(site, *statements, **where):

@@ -90,6 +90,7 @@ def a_foreign_file_moves_the_primary_to_where_room_is(site):
         check(site.primary is n3, f"{site.primary.name} has taken over")
         site.bystander.wait_writing()
         check(n1.agent.alive(), "the agent has ended")
+        check("nearly full" in advice.wait_finding(site.lab, "stepped_down")["text"], "the cause")
     site.lab.wait_healthy()
     site.check_unharmed(wiki_may_get=ANY_ERROR, may_end=[n1])
 
@@ -197,10 +198,30 @@ def without_a_reserve_full_standbys_are_rebuilt(site):
     site.sparse_table(300)
     site.begin(900, 150, 150)
     site.expect("ok", "BEGIN", "ALTER TABLE big ALTER i TYPE bigint", "ROLLBACK")
-    for node in site.nodes[1:]:
-        command = f"hactl reinit {node.name}"
-        site.wait_status(command)
-        site.lab.hactl("reinit", node.name, "--force", check=True)
-        wait_for(f"{node.name} to stream", node.is_streaming, 180)
+    site.wait_status("hactl reinit n2", "hactl reinit n3")
+    advice.paste(site.lab, "hactl reinit n2 --wait")
+    advice.follow(site.lab, "standby_full")
     clusters.wait_settled(site.lab)
     site.check_unharmed(wiki_may_get=ANY_ERROR, may_end=site.nodes[1:])
+
+
+@only_full
+def unknown_room_refuses_nothing_and_is_told(run):
+    """A tmpfs without a limit has no size."""
+    lab = run.cluster(nodes=1, start=False)
+    node = lab.nodes[0]
+    node.power_on()
+    node.exec("mount", "-t", "tmpfs", "-o", "mode=755,size=0", "tmpfs", f"{node.dir}/data")
+    lab.start()
+    lab.wait_primary().sql(f"CREATE TABLE big AS {rows(10)}")
+    advice.follow(lab, "room_unknown", before=lambda _: lab.hactl(
+        "settings", "set", "HA_STATEMENT_RESERVE=off", check=True))
+
+
+@scenario
+def a_reserve_that_the_disk_cannot_hold_is_refused_at_the_start(run):
+    node = run.cluster(nodes=1, start=False).nodes[0]
+    node.power_on()
+    node.exec("mount", "-t", "tmpfs", "-o", "mode=755,size=900m", "tmpfs", f"{node.dir}/data")
+    node.start(HA_STATEMENT_RESERVE="1GB")
+    node.wait_logged("the disk has 900 MB")
