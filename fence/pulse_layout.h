@@ -197,7 +197,7 @@ struct pulse {
     uint32_t n_member_slots;        /* the agent's, that still hold their WAL */
     uint32_t has_only_member_slots; /* it has no other ones, but temporary ones */
     uint32_t archives_as_primary;   /* archive_mode is `on`: neither `off` nor `always` */
-    uint32_t n_locked_logins;       /* new sessions that wait for a lock on a shared catalog */
+    uint32_t n_locked_logins;       /* new sessions that wait for a lock on a catalog */
     uint32_t tells_senders; /* all are in `senders`, as they were after flushed_lsn was read */
     struct pulse_sender senders[PULSE_SENDERS_MAX];
     struct pulse_changes changes;

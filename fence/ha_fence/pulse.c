@@ -33,6 +33,7 @@
 #include "fence/ha_fence/fresh.h"
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/obstacles.h"
+#include "fence/ha_fence/sessions.h"
 #include "fence/ha_fence/settings.h"
 #include "fence/ha_fence/slot_owner.h"
 #include "fence/ha_fence/standbys.h"
@@ -235,7 +236,8 @@ look_at_logins(struct pulse *p)
     for (int i = first; i < end; i++) {
         const volatile PGPROC *proc = &ProcGlobal->allProcs[i];
 
-        if (proc->waitLock != NULL && proc->databaseId == InvalidOid) {
+        if (proc->waitLock != NULL &&
+            (proc->databaseId == InvalidOid || fence_session_enters_postgres(i))) {
             p->n_locked_logins++;
         }
     }

@@ -22,6 +22,7 @@
 
 #define STEP_BYTES (4 << 20)
 #define STEPS 16384 /* a standby that lags by more than 64 GB counts as lagging by that */
+#define INODES_KEPT 20000
 #define HINT                                                                                       \
     "DROP and TRUNCATE free space at once. After DELETE in batches, VACUUM makes room within "     \
     "that table, and VACUUM FULL frees it. \"hactl status\" says what else fills the disk."
@@ -222,6 +223,23 @@ fence_room_fail(const struct room_verdict *verdict)
 
     errno = ENOSPC;
     ereport(ERROR, (errcode(ERRCODE_DISK_FULL), errmsg("%s", message), errhint(HINT)));
+}
+
+/* A file system without a limit reports no inodes at all. */
+void
+fence_room_require_inodes(void)
+{
+    struct statfs fs;
+
+    if (fence_reserve_setting != 0 && statfs("base", &fs) == 0 &&
+        fs.f_ffree < Min(INODES_KEPT, fs.f_files / 8)) {
+        errno = ENOSPC;
+        ereport(ERROR,
+                (errcode(ERRCODE_DISK_FULL),
+                 errmsg("no inodes left for this statement on the disk of the primary "
+                        "(HA_STATEMENT_RESERVE)"),
+                 errhint("Drop tables, or remove other files from that disk.")));
+    }
 }
 
 void

@@ -39,6 +39,9 @@ struct room_verdict fence_room_judge(enum room_use use, int fd, int64_t unseen);
 int64_t fence_room_reserve(void); /* in the last verdict */
 bool fence_room_is_vacuum(void);
 
+/* ERROR 53100 if the disk of the data is nearly out of inodes. */
+void fence_room_require_inodes(void);
+
 /* Files have grown in a way that the standbys will repeat. */
 void fence_room_count_growth(int64_t bytes);
 

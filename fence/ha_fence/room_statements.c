@@ -91,6 +91,9 @@ room_process_utility(PlannedStmt *stmt,
         fence_room_wal_commit(); /* COMMIT PREPARED waits before its transaction's own commit */
     } else if (IsA(node, CopyStmt) && ((const CopyStmt *)node)->is_from && *fence_room_is_short) {
         admit();
+    } else if (IsA(node, CreateStmt) || IsA(node, CreateTableAsStmt) || IsA(node, IndexStmt) ||
+               IsA(node, CreateSeqStmt) || IsA(node, CreatedbStmt)) {
+        fence_room_require_inodes();
     }
     if (work == ROOM_WORK_OTHER) {
         next_process_utility(UTILITY_ARGUMENTS);

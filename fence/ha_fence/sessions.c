@@ -7,6 +7,7 @@
 
 #include <sys/mman.h>
 
+#include "access/xact.h"
 #include "libpq/auth.h"
 #include "miscadmin.h"
 #include "storage/proc.h"
@@ -14,7 +15,29 @@
 #include "fence/ha_fence/ha_fence.h"
 
 static ClientAuthentication_hook_type prev_authentication = NULL;
-static char (*names)[PULSE_NAME_MAX] = NULL; /* clients have the first places among the processes */
+
+/* Clients have the first places among the processes. */
+static struct login {
+    char role[PULSE_NAME_MAX];
+    volatile bool enters_postgres;
+} *logins = NULL;
+
+static struct login *own = NULL;
+
+/* A login is a transaction. */
+static void
+sessions_xact(XactEvent event, void *arg)
+{
+    if (own->enters_postgres) {
+        own->enters_postgres = false;
+    }
+}
+
+bool
+fence_session_enters_postgres(int place)
+{
+    return logins[place].enters_postgres;
+}
 
 static void
 sessions_authentication(Port *port, int status)
@@ -25,7 +48,12 @@ sessions_authentication(Port *port, int status)
         prev_authentication(port, status);
     }
     if (status == STATUS_OK && place < MaxConnections) {
-        snprintf(names[place], sizeof names[place], "%s", port->user_name);
+        own = &logins[place];
+        snprintf(own->role, sizeof own->role, "%s", port->user_name);
+        own->enters_postgres = strcmp(port->database_name, "postgres") == 0;
+        if (own->enters_postgres) {
+            RegisterXactCallback(sessions_xact, NULL);
+        }
     }
 }
 
@@ -64,7 +92,7 @@ fence_sessions_count(void)
         n_same = i > 0 && all[i].role == all[i - 1].role ? n_same + 1 : 1;
         if (n_same > most.n) {
             most.n = n_same;
-            memcpy(most.role, names[all[i].place], sizeof most.role - 1);
+            memcpy(most.role, logins[all[i].place].role, sizeof most.role - 1);
         }
     }
     fence_shared->sessions = most;
@@ -74,10 +102,10 @@ fence_sessions_count(void)
 void
 fence_init_sessions(void)
 {
-    const size_t size = MaxConnections * sizeof *names;
+    const size_t size = MaxConnections * sizeof *logins;
 
-    names = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    if (names == MAP_FAILED) {
+    logins = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (logins == MAP_FAILED) {
         ereport(FATAL, (errmsg("ha_fence: cannot map shared memory: %m")));
     }
     prev_authentication = ClientAuthentication_hook;

@@ -122,7 +122,7 @@ find_step_down(const struct finder *f)
     const struct picture_member *primary = f->picture->leader;
 
     if (core->sick.left_reign == 0 || next == NULL || primary == NULL || primary->is_self ||
-        reign_cause_of(next) != REIGN_CAUSE_PLANNED ||
+        core->state.reign != next->reign || reign_cause_of(next) != REIGN_CAUSE_PLANNED ||
         f->picture->wall_ms > next->wall_ms + STEP_DOWN_SHOWN_MS) {
         return;
     }

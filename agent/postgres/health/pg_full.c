@@ -3,6 +3,7 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
+#include "agent/core/io/space.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/health/pg_probe_host.h"
@@ -18,7 +19,9 @@ has_less(const struct postgres *pg, const char *below_pgdata, uint64_t bytes)
     struct statvfs fs;
 
     return PATH_FORMAT(path, "%s/%s", pg->config.pgdata, below_pgdata) && statvfs(path, &fs) == 0 &&
-           fs.f_blocks != 0 && (uint64_t)fs.f_bavail * fs.f_frsize < bytes;
+           fs.f_blocks != 0 &&
+           ((uint64_t)fs.f_bavail * fs.f_frsize < bytes ||
+            (fs.f_files != 0 && fs.f_favail < SPACE_INODES_LEAST));
 }
 
 /* The ballast may take replay to the end of what filled the disk, so it is worth one more start. A

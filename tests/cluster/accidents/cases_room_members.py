@@ -93,6 +93,8 @@ def a_foreign_file_moves_the_primary_to_where_room_is(site):
         check("nearly full" in advice.wait_finding(site.lab, "stepped_down")["text"], "the cause")
     site.lab.wait_healthy()
     site.check_unharmed(wiki_may_get=ANY_ERROR, may_end=[n1])
+    advice.follow(site.lab, "stepped_down",
+                  after=lambda _: advice.paste(site.lab, "hactl switchover n1"))
 
 
 @scenario
@@ -188,8 +190,11 @@ def without_a_reserve_a_sort_moves_no_primary(site):
     site.expect("ok", "BEGIN", f"DECLARE c SCROLL CURSOR FOR {rows(165)}", "MOVE ALL IN c",
                 "SELECT pg_sleep(6)", "COMMIT")
     site.expect(FULL, sort(3000))
-    site.wait_status("failed for want of room", "HA_STATEMENT_RESERVE=auto")
+    advice.wait_finding(site.lab, "statement_lacked_room")
     site.check_unharmed(wiki_may_get=[FULL])
+    advice.follow(site.lab, "statement_lacked_room",  # the note would end after 15 minutes
+                  after=lambda _: advice.paste(site.lab, "hactl restart n1"))
+    check(site.sql("SHOW ha_fence.statement_reserve") == "-1", "the command has set no reserve")
 
 
 @situation(has_plain=False, env={"HA_STATEMENT_RESERVE": "off"}, file_system="ext4")
