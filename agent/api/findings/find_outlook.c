@@ -355,6 +355,10 @@ add_disk(const struct finder *f, const struct outlook_disk *disk)
     if (disk->lacks_bytes) {
         say_bytes(w, disk);
     }
+    if (disk->lacks_bytes && f->picture->core->config.statement_reserve == 0) {
+        say(w->to_do,
+            " With HA_STATEMENT_RESERVE=auto, a statement that does not fit fails alone.");
+    }
     if (disk->lacks_inodes) {
         say_inodes(w, disk);
     }

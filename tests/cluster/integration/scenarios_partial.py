@@ -14,6 +14,7 @@ from clusters import (labs, no_two_primaries_and_none_lost, raft_leader, wait_co
 from harness import check, let_pass, scenario, wait_for
 
 AGENT, POSTGRES, HTTP = 7420, 5432, 8008
+WRITES_AFTER_CUT_MS = 4000  # a short lease would end before a cut primary has taken one more write
 ROLES = ("primary", "standby", "third")
 FAULTS = ([("link", a, b) for a, b in itertools.combinations(ROLES, 2)]
           + [("one way", a, b) for a, b in itertools.permutations(ROLES, 2)]
@@ -128,7 +129,8 @@ class Cell:
 def add_matrix(witnesses, failover, sync):
     def matrix(run):
         lab = run.cluster(nodes=3 - witnesses, witnesses=witnesses, failover=failover,
-                          env={"HA_SYNC": sync, "HA_LOG_LEVEL": "info"})
+                          env={"HA_SYNC": sync, "HA_LOG_LEVEL": "info"},
+                          is_new=(failover, sync) == ("auto", "on" if witnesses else "quorum"))
         # The two standbys of three databases are alike.
         cells = list(itertools.product(FAULTS, ROLES[1:2 + witnesses]))
         random.Random(f"{matrix.__name__} {os.environ.get('HAWSER_SEED', 0)}").shuffle(cells)
@@ -155,7 +157,7 @@ for shape in itertools.product((0, 1), ("auto", "declared"), ("off", "on", "quor
 
 @scenario
 def a_broken_link_is_named_and_moves_the_leadership(run):
-    lab = run.cluster()
+    lab = run.cluster(failover="declared")
     primary, leader = lab.primary(), raft_leader(lab)
     third = next(n for n in lab.nodes if n not in (primary, leader))
     lab.cut(primary, [leader])
@@ -172,7 +174,7 @@ def a_broken_link_is_named_and_moves_the_leadership(run):
 @scenario
 def a_primary_with_a_closed_port_gives_way_and_loses_nothing(run):
     """Asynchronous commits that no standby has got reach the successor through the agents."""
-    lab = run.cluster(env={"HA_SICK_MS": "3000"})
+    lab = run.cluster(is_new=False, env={"HA_SICK_MS": "3000"})
     n1 = lab.primary()
     n1.sql("CREATE TABLE t (i int)")
     for n in lab.nodes[1:]:
@@ -211,7 +213,7 @@ def a_successor_with_a_closed_port_gives_the_role_back(run):
 @scenario
 def the_primary_before_brings_what_only_a_closed_port_has(run):
     """The third member lacks a commit, and the old primary has WAL beyond its successor's fork."""
-    lab = run.cluster(failover="auto", env={"HA_SYNC": "quorum", "HA_SICK_MS": "3000"})
+    lab = run.cluster(lease_ms=WRITES_AFTER_CUT_MS, env={"HA_SICK_MS": "3000"})
     n1, n2, n3 = lab.nodes
     wait_commits(lab, "held")
     shut(n2, "in", POSTGRES)
@@ -235,7 +237,7 @@ def the_primary_before_brings_what_only_a_closed_port_has(run):
 @scenario
 def commits_that_wait_leave_room_for_the_standby_that_they_wait_for(run):
     """They are a superuser's, which takes the reserved connections too."""
-    lab = run.cluster(nodes=2, witnesses=1, failover="auto",
+    lab = run.cluster(nodes=2, witnesses=1, failover="auto", lease_ms=WRITES_AFTER_CUT_MS,
                       env={"HA_SYNC": "quorum", "POSTGRESQL_CONF": "max_connections=20"})
     n1, n2, _ = lab.nodes
     wait_commits(lab, "held")
@@ -243,8 +245,8 @@ def commits_that_wait_leave_room_for_the_standby_that_they_wait_for(run):
     lab.cut(n1)
     n1.sql("SET synchronous_commit = local; INSERT INTO t VALUES (0)", check=False)
     n1.power_off()
-    lab.heal()
     wait_for("n2 to take over", lambda: n2.http("/primary")[0] == 200)
+    lab.heal()  # not earlier, because the kernel would still deliver the last commit
     clients = []
 
     def is_full():
