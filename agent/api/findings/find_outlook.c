@@ -71,7 +71,7 @@ static void HA_PRINTF(2, 3) say(char text[SENTENCES_MAX], const char *fmt, ...)
 }
 
 /* `item` may be NULL. */
-static void
+static json_t *
 finish(const struct finder *f, struct draft *w, const char *item)
 {
     json_t *finding = finding_warn(f, f->picture->core->config.address, RULE_NONE, "%s", w->what);
@@ -87,6 +87,7 @@ finish(const struct finder *f, struct draft *w, const char *item)
     }
     (void)json_object_update(finding_facts(finding), w->facts);
     json_decref(w->facts);
+    return finding;
 }
 
 /* The commands go to the primary, so what a former one knew would mislead. */
@@ -116,7 +117,7 @@ finish_of_server(const struct finder *f, struct draft *w, const char *item)
         put_u64(w->facts, "measured_ago_s", server->measured_ago_s);
         say(w->what, " (as PostgreSQL last said, %s ago)", time_of(server->measured_ago_s).text);
     }
-    finish(f, w, item);
+    (void)finish(f, w, item);
 }
 
 static void
@@ -362,7 +363,7 @@ add_disk(const struct finder *f, const struct outlook_disk *disk)
     if (disk->lacks_inodes) {
         say_inodes(w, disk);
     }
-    finish(f, w, disk->room.name);
+    finding_blame(finish(f, w, disk->room.name), disk->lacks_inodes ? NULL : FINDING_CLUSTER);
 }
 
 void

@@ -75,6 +75,7 @@ find_failed_statements(const struct finder *f)
                                       room->failed_in,
                                       m->name);
 
+        finding_blame(finding, FINDING_CLUSTER);
         if (m->status.has_reserve) {
             finding_advise(finding,
                            "Correct that statement, or enlarge the disks. The log has it:",

@@ -25,6 +25,7 @@ find_sick_servers(const struct finder *f)
                            "Look at that machine with `df` and `dmesg`. If the server hangs: "
                            "`hactl restart NODE`.",
                            NULL);
+            finding_blame(finding, m->status.health == HEALTH_DISK_LOW ? FINDING_CLUSTER : NULL);
         }
     }
 }

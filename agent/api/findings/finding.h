@@ -14,6 +14,8 @@
 #include "agent/api/api_picture.h"
 #include "agent/api/findings/kinds.h"
 
+#define FINDING_CLUSTER "" /* for finding_blame(): a cause that is about no member */
+
 /* What a function of kinds.def works with. */
 struct finder {
     const struct picture *picture;

@@ -98,11 +98,14 @@ def a_lost_machine_is_one_message_and_its_return_one_more(run):
 
 @only_full
 def a_failing_archive_is_one_incident_across_a_switchover(run):
-    is_back = f"{run.dir}/is-back"
+    is_off = f"{run.dir}/is-off"
     lab, mock = cluster(run, nodes=2, witnesses=1, urls=[URL], env={
         "POSTGRES_INITDB_ARGS": "--wal-segsize=1",
-        "POSTGRESQL_CONF": f"archive_mode=on|archive_command='test -e {is_back}'"})
+        "POSTGRESQL_CONF": f"archive_mode=on|archive_command='test ! -e {is_off}'"})
     n1, n2, _ = lab.nodes
+    labs.wait_for("an archive without a backlog", lambda: not n1.sql(
+        "SELECT name FROM pg_ls_archive_statusdir() WHERE name ~ 'ready$'"))
+    os.mkdir(is_off)
     n1.sql("CREATE TABLE t ()", "SELECT pg_switch_wal()")
     wait_told(mock, 1)
     first = wait_finding(lab, "archiver_fails")
@@ -114,7 +117,7 @@ def a_failing_archive_is_one_incident_across_a_switchover(run):
         return all((f["subject"], f["id"]) == ("n2", first["id"]) for f, in found)
     lab.hactl("switchover", n2.name, check=True)
     labs.wait_for("the new primary to find it", is_found_again, 140, 0.5)
-    os.mkdir(is_back)
+    os.rmdir(is_off)
     wait_over(lab, "archiver_fails", 180)
     wait_told(mock, 2)
     check([text.splitlines()[0] for text in told(mock)] == [

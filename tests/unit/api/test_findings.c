@@ -308,6 +308,18 @@ diverged_commits_are_a_note_only_after_a_failover_that_needed_no_consent(void **
     assert_non_null(strstr(look(), "diverged"));
 }
 
+static void
+a_lack_of_room_hides_a_low_disk_but_no_hung_server(void **state)
+{
+    (void)state;
+    scene_peer(&core, 0)->status.pg.room.stage = ROOM_NO_ROWS;
+    scene_peer(&core, 2)->status.health = HEALTH_DISK_LOW;
+    assert_non_null(strstr(look(), "Writes fail: no_room sick(hidden)"));
+    scene_peer(&core, 2)->status.health = HEALTH_HUNG;
+    assert_non_null(strstr(look(), "no_room sick"));
+    assert_null(strstr(look(), "sick(hidden)"));
+}
+
 int
 main(void)
 {
@@ -324,6 +336,7 @@ main(void)
         cmocka_unit_test_setup(a_failing_archive_stays_until_the_next_primary_has_tried_it, set_up),
         cmocka_unit_test_setup(
             diverged_commits_are_a_note_only_after_a_failover_that_needed_no_consent, set_up),
+        cmocka_unit_test_setup(a_lack_of_room_hides_a_low_disk_but_no_hung_server, set_up),
         cmocka_unit_test_setup(no_rule_that_asks_for_attention_is_green, set_up),
         cmocka_unit_test_setup(what_a_member_has_reported_is_shared_and_outlasts_it, set_up),
         cmocka_unit_test_setup(a_gateway_is_expected_until_it_leaves_or_is_replaced, set_up),
