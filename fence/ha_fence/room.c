@@ -1,5 +1,5 @@
 /*
- * A standby's free room is known a second late, and its replay may lag by much more. WAL says little
+ * A standby's free room is known a second late, and its replay may lag much more. WAL says little
  * of what replay will take: a sparse table needs several times its WAL. So the primary counts how
  * its own files grow, and remembers at which position. A standby will take what has grown since the
  * position at which it measured, and the WAL that it had not received.

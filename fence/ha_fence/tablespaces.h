@@ -1,5 +1,5 @@
 /*
- * tablespaces.h - refuses a tablespace whose directory a standby lacks, because its replay would end.
+ * tablespaces.h - refuses a tablespace whose directory a standby lacks, which would end its replay.
  */
 #ifndef HA_FENCE_TABLESPACES_H
 #define HA_FENCE_TABLESPACES_H

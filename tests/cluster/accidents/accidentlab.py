@@ -272,7 +272,7 @@ def fault_on_plain(run, function, **more):
 
 
 def situation(function=None, has_plain=True, **more):
-    """A long scenario of a function of a Site. The cluster must pass even where one server fails."""
+    """A long scenario of a function of a Site. The cluster must pass even if one server fails."""
     if function is None:
         return functools.partial(situation, has_plain=has_plain, **more)
 

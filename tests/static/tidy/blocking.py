@@ -43,6 +43,7 @@ AUDIT = {
         shell/findings/reports.c small_file_replace
         shell/main.c durable_save
         shell/memory.c durable_save state_cache_save statvfs
+        shell/room.c statvfs
         shell/own_dir.c opendir""",
     "in a job's thread (postgres/process/pg_job.h)": """
         postgres/backup/pg_backup.c pg_file_write
@@ -65,7 +66,8 @@ AUDIT = {
     "on the loop while no server runs: small files that must be durable before a start": """
         postgres/settings/pg_machine.c statvfs
         postgres/wal/pg_wal_reset.c opendir
-        postgres/replication/pg_slots_rescue.c fsync posix_fallocate statvfs
+        postgres/replication/pg_slots_rescue.c fsync
+        postgres/health/pg_full.c statvfs
         postgres/wal/pg_history.c pg_file_write
         postgres/settings/pg_owned.c pg_file_write
         postgres/server/pg_server.c pg_file_write_standby_signal""",
