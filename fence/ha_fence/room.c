@@ -14,6 +14,7 @@
 #include "access/xlog.h"
 #include "libpq/libpq-be.h"
 #include "miscadmin.h"
+#include "postmaster/bgwriter.h"
 #include "storage/proc.h"
 #include "utils/guc.h"
 
@@ -23,6 +24,9 @@
 #define STEP_BYTES (4 << 20)
 #define STEPS 16384 /* a standby that lags by more than 64 GB counts as lagging by that */
 #define INODES_KEPT 20000
+#ifndef CHECKPOINT_FAST /* its name from PostgreSQL 19 on */
+#define CHECKPOINT_FAST CHECKPOINT_IMMEDIATE
+#endif
 #define HINT                                                                                       \
     "DROP and TRUNCATE free space at once. After DELETE in batches, VACUUM makes room within "     \
     "that table, and VACUUM FULL frees it. \"hactl status\" says what else fills the disk."
@@ -226,13 +230,23 @@ fence_room_fail(const struct room_verdict *verdict)
 }
 
 /* A file system without a limit reports no inodes at all. */
-void
-fence_room_require_inodes(void)
+static bool
+lacks_inodes(void)
 {
     struct statfs fs;
 
-    if (fence_reserve_setting != 0 && statfs("base", &fs) == 0 &&
-        fs.f_ffree < Min(INODES_KEPT, fs.f_files / 8)) {
+    return statfs("base", &fs) == 0 && fs.f_ffree < Min(INODES_KEPT, fs.f_files / 16);
+}
+
+/* The file of a table that was dropped or rolled back stays until the next checkpoint. */
+void
+fence_room_require_inodes(void)
+{
+    if (fence_reserve_setting == 0 || !lacks_inodes() || RecoveryInProgress()) {
+        return;
+    }
+    RequestCheckpoint(CHECKPOINT_FAST | CHECKPOINT_FORCE | CHECKPOINT_WAIT);
+    if (lacks_inodes()) {
         errno = ENOSPC;
         ereport(ERROR,
                 (errcode(ERRCODE_DISK_FULL),

@@ -158,7 +158,7 @@ class Site:
             return
         with open(f"{self.disk(node)}/others", "ab") as f:
             size = f.tell() + usage.free - (mb << 20)
-            os.posix_fallocate(f.fileno(), 0, size)
+            os.posix_fallocate(f.fileno(), f.tell(), max(size - f.tell(), 1))
             f.truncate(size)
 
     def wait_replayed(self, but=()):
