@@ -49,6 +49,7 @@ IN_CI = {
     "the scrub": ["rejoin a_scrub_reads_the_disk_and_leaves_the_cache_alone"],
     "failover after a freeze": ["integration agent_frozen"],
     "failover from a hung server": ["integration postmaster_stopped"],
+    "a full standby": ["accidents a_full_standby_stays_down_and_votes"],
     "failover from a full disk": ["integration disk_full"],
     "an orderly stop ahead of the standby": [
         "integration a_standby_without_the_end_of_an_orderly_stop_waits_for_the_primary"],

@@ -9,8 +9,8 @@
     ./test fence gateway             those suites, by name or folder; --list has all
     ./test integration agent_frozen  one test; `./test integration --list` names all
 
-Five suites run last, in a Debian 13 like the default image: fence, integration, gateway, backup
-and findings. The default tier alone needs no Debian 13.
+Six suites run last, in a Debian 13 like the default image: fence, integration, gateway, backup,
+findings and accidents. The default tier alone needs no Debian 13.
 Other options go to pytest, such as --lf, -x or --durations=20.
 """
 import argparse

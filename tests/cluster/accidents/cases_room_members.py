@@ -200,7 +200,7 @@ def without_a_reserve_a_sort_moves_no_primary(site):
 @situation(has_plain=False, env={"HA_STATEMENT_RESERVE": "off"}, file_system="ext4")
 def without_a_reserve_full_standbys_are_rebuilt(site):
     """Replay never reaches the abort, so only a new copy helps."""
-    site.sparse_table(300)
+    site.sparse_table(500)
     site.begin(900, 150, 150)
     site.expect("ok", "BEGIN", "ALTER TABLE big ALTER i TYPE bigint", "ROLLBACK")
     site.wait_status("hactl reinit n2", "hactl reinit n3")
