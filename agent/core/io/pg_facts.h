@@ -177,7 +177,8 @@ struct pg_facts {
     struct scrub_facts scrub; /* also while stopped */
 
     /* Of the own server only; the status message has no place for them: */
-    uint64_t work;         /* grows while the processes of an operation do something */
+    uint64_t work;            /* grows while the processes of an operation do something */
+    uint64_t checkpoint_work; /* grows while the checkpointer writes for a planned stop */
     bool waits_for_wal;    /* a standby that is starting has replayed all, and that is not enough */
     bool is_held;          /* replay has paused: a setting is lower than the primary's was */
     bool has_unread_wal;   /* delayed or held since its start: it may have WAL beyond `lsn` */

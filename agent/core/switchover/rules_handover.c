@@ -17,9 +17,8 @@
 #include "agent/core/view/server.h"
 #include "base/require.h"
 
-/* An agent that was told to end has less time: the stop writes the rest. */
-#define CHECKPOINT_LEAVING_MS 5000
-#define CONFIRM_LEAVING_MS 3000
+#define CHECKPOINT_SICK_MS 5000 /* clients may not be served, so the stop writes the rest */
+#define CONFIRM_LEAVING_MS 3000 /* an agent that was told to end has less time */
 
 #define CONFIRM_KILLED_MS 2000 /* what the successor lacks then is not on its way */
 
@@ -220,7 +219,7 @@ handover_on_done(struct core *core, struct effect_list *fx, uint8_t op, int rc)
 }
 
 /* Thousands of sessions need seconds to end, and a kill is no faster. An agent that was told to end
- * has no more time to give. */
+ * has more time only for the checkpoint. */
 static void
 follow_progress(struct core *core)
 {
@@ -229,6 +228,7 @@ follow_progress(struct core *core)
     if (core->server.machine.state == PG_OP_STOP_FAST && later_ms > 0 && !core_is_stopping(core)) {
         machine_excuse(&core->handover.machine, later_ms);
     }
+    server_excuse_writing(core, &core->handover.machine);
 }
 
 /* A position within the stopped server's very last record; 0 = not known. That is the shutdown
@@ -296,7 +296,9 @@ handover_step(struct core *core, struct effect_list *fx)
             call_off(core, fx, is_stopped ? "PostgreSQL ended" : "withdrawn");
         } else if (core->handover.machine.state == HANDOVER_QUIET) {
             stop_when_quiet(core, fx);
-        } else if (core->status.is_leaving && for_ms > CHECKPOINT_LEAVING_MS) {
+        } else if (core_is_stopping(core) && !core->sick.is_leaving
+                       ? server_checkpoint_is_overdue(core, fx)
+                       : core->status.is_leaving && for_ms > CHECKPOINT_SICK_MS) {
             stop_serving(core, fx);
         }
         break;

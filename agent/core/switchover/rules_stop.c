@@ -27,7 +27,8 @@ static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 /* In a rolling update the task before this one was started again a moment ago: its server may not
  * stream yet, and a stop without a successor costs writers the whole restart. */
 #define ASK_MS 5000
-#define HAND_OVER_MS 30000 /* more than its steps together have, without HA_PAUSE_MS */
+#define HAND_OVER_MS 30000  /* more than its steps have from the stop on */
+#define CHECKPOINT_MS 10000 /* server_checkpoint_is_overdue() ends the wait sooner */
 #define SERVER_MS 20000
 #define KILL_MS 10000
 #define RELEASE_MS 3000
@@ -41,8 +42,9 @@ static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 static const struct machine_row ROWS[] = {
     [STOP_NONE] = MACHINE_RESTS("none", MACHINE_BIT(STOP_TURN) | MACHINE_BIT(STOP_ASK)),
     [STOP_TURN] = MACHINE_WAITS("wait for its turn", 0, WAITS_FOR_PEER, TURN_MS, STOP_ASK),
-    [STOP_ASK] = MACHINE_WAITS("ask", MACHINE_BIT(STOP_HAND_OVER), WAITS_FOR_PEER, ASK_MS, STOP_QUIET),
+    [STOP_ASK] = MACHINE_WAITS("ask", MACHINE_BIT(STOP_HAND_OVER), WAITS_FOR_PEER, ASK_MS, STOP_CHECKPOINT),
     [STOP_HAND_OVER] = MACHINE_WAITS("hand over", MACHINE_BIT(STOP_QUIET), WAITS_FOR_PEER, HAND_OVER_MS, STOP_SERVER),
+    [STOP_CHECKPOINT] = MACHINE_WAITS("checkpoint", 0, WAITS_FOR_OPERATION, CHECKPOINT_MS, STOP_QUIET),
     [STOP_QUIET] = MACHINE_WAITS("quiet", 0, WAITS_FOR_GATEWAYS, HOLD_VERDICT_MS, STOP_SERVER),
     [STOP_SERVER] = MACHINE_WAITS("stop server", DOWN, WAITS_FOR_OPERATION, SERVER_MS, STOP_KILL),
     [STOP_KILL] = MACHINE_WAITS("kill server", DOWN, WAITS_FOR_SERVER, KILL_MS, STOP_END),
@@ -68,11 +70,24 @@ move(struct core *core, struct effect_list *fx, enum stop_state to)
     machine_move(&STOP_MACHINE, &core->stop.machine, fx, (uint8_t)to, core->now);
 }
 
+/* Clients are then held only for a short checkpoint. In a shutdown nobody waits for a return. */
+static void
+begin_checkpoint(struct core *core, struct effect_list *fx)
+{
+    if (core_has_lease(core) && core->pg.run == PG_RUN_UP && !core->pg.is_in_recovery &&
+        !health_bars_writes(core->sick.verdict) && !core->stop.leads_shutdown &&
+        core->hold.id == 0) {
+        (void)effect_pg(core, fx, PG_OP_CHECKPOINT, NULL);
+    }
+}
+
 static void
 on_late(struct core *core, struct effect_list *fx, uint8_t from)
 {
     if (from == STOP_TURN) {
         effect_log(fx, LOG_LEVEL_WARN, 0, "stop_overdue", "its turn has not come: stopping now");
+    } else if (from == STOP_ASK) {
+        begin_checkpoint(core, fx);
     } else if (from == STOP_SERVER) {
         effect_pg_kill(core, fx, "the agent is stopping");
     }
@@ -83,6 +98,9 @@ stop_begin(struct core *core, struct effect_list *fx, uint8_t status, bool takes
 {
     if (status != 0) {
         core->stop.status = status;
+    }
+    if (core->stop.machine.state == STOP_NONE) {
+        core->stop.asked_at = core->now;
     }
     if (!takes_turn && !core_is_stopping(core)) {
         move(core, fx, STOP_ASK);
@@ -129,7 +147,9 @@ hand_over_first(struct core *core, struct effect_list *fx)
     if (core->handover.machine.state != HANDOVER_NONE) {
         if (core->stop.machine.state == STOP_ASK) {
             move(core, fx, STOP_HAND_OVER);
-            machine_excuse(&core->stop.machine, 2 * (int64_t)core->config.pause_ms);
+        }
+        if (core->handover.machine.state <= HANDOVER_QUIET) { /* those have their own limits */
+            machine_excuse(&core->stop.machine, mono_sub(core->now, core->stop.machine.since));
         }
         return true;
     }
@@ -278,8 +298,21 @@ void
 stop_step(struct core *core, struct effect_list *fx)
 {
     REQUIRE(core_is_stopping(core), "an agent ends its server only when it was asked to stop");
+    server_excuse_writing(core, &core->stop.machine);
     if (core->stop.machine.state <= STOP_HAND_OVER) {
         if (core->config.kind == MEMBER_DATABASE && hand_over_first(core, fx)) {
+            return;
+        }
+        if (core->stop.machine.state == STOP_ASK) {
+            move(core, fx, STOP_CHECKPOINT);
+            begin_checkpoint(core, fx);
+        } else {
+            move(core, fx, STOP_QUIET);
+        }
+    }
+    if (core->stop.machine.state == STOP_CHECKPOINT) {
+        if (core->server.op == PG_OP_CHECKPOINT && !server_checkpoint_is_overdue(core, fx)) {
+            core_explain(core, fx, RULE_STOPPING);
             return;
         }
         move(core, fx, STOP_QUIET);

@@ -88,21 +88,23 @@ struct restart {
 /* Shutdown was requested. */
 enum stop_state {
     STOP_NONE = 0,
-    STOP_TURN,      /* all goes on as before until the others can spare this member */
-    STOP_ASK,       /* clients are served until a successor is fit and named */
-    STOP_HAND_OVER, /* rules_handover.c */
-    STOP_QUIET,     /* nobody took over: gateways hold their clients all the same */
-    STOP_SERVER,    /* no handover comes before the end of PostgreSQL any more */
-    STOP_KILL,      /* the fast stop took too long */
-    STOP_RELEASE,   /* the reign was given back: the log shall have it */
-    STOP_SUCCESSOR, /* a successor shall have opened its own */
-    STOP_RECORD,    /* the reign is kept: the log shall know where its WAL ends */
-    STOP_END,       /* the agent exits */
+    STOP_TURN,       /* all goes on as before until the others can spare this member */
+    STOP_ASK,        /* clients are served until a successor is fit and named */
+    STOP_HAND_OVER,  /* rules_handover.c */
+    STOP_CHECKPOINT, /* nobody takes over; clients are served meanwhile */
+    STOP_QUIET,      /* nobody took over: gateways hold their clients all the same */
+    STOP_SERVER,     /* no handover comes before the end of PostgreSQL any more */
+    STOP_KILL,       /* the fast stop took too long */
+    STOP_RELEASE,    /* the reign was given back: the log shall have it */
+    STOP_SUCCESSOR,  /* a successor shall have opened its own */
+    STOP_RECORD,     /* the reign is kept: the log shall know where its WAL ends */
+    STOP_END,        /* the agent exits */
     STOP_COUNT,
 };
 
 struct stop {
     struct machine machine;
+    struct mono asked_at; /* the grace period counts from here */
     uint64_t vacated;     /* the reign that was given back on the way out */
     uint8_t status;       /* of the exit; not 0: the log says nothing any more */
     const char *obstacle; /* why it is not its turn yet, or NULL */
@@ -184,9 +186,11 @@ struct survey {
 struct server {
     uint8_t op; /* enum pg_op in flight */
     struct mono op_at;
-    struct machine machine; /* the same, and since when it has made no progress */
-    uint64_t progress;      /* as it was seen last */
-    uint32_t n_still;       /* so many in a row were ended because they made none */
+    struct machine machine;   /* the same, and since when it has made no progress */
+    uint64_t progress;        /* as it was seen last */
+    uint64_t checkpoint_work; /* likewise */
+    struct mono written_at;   /* the checkpointer was last seen to write */
+    uint32_t n_still;         /* so many in a row were ended because they made none */
     bool is_killing;
     bool is_page_revoked; /* since a kill: the next server needs it live again */
     struct mono retry_at;

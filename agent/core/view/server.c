@@ -12,6 +12,11 @@
 #define START_MS 60000     /* HA_START_TIMEOUT_MS, where it is not set */
 #define DOUBLINGS_MAX 6
 #define STOP_GOES_ON_MS 40000 /* later progress does not count: a session may spin for ever */
+#define CHECKPOINT_STILL_MS 5000
+
+/* Since the signal. The stack and systemd's unit give 120 s, and a kill and a handover follow. */
+#define GRACE_CHECKPOINT_MS 75000
+#define GRACE_WRITING_MS 90000
 
 #define ANY_OPERATION ((MACHINE_BIT(PG_OP_COUNT) - 1) & ~MACHINE_BIT(PG_OP_SURVEY))
 #define DONE MACHINE_BIT(PG_OP_NONE)
@@ -95,16 +100,55 @@ does_progress_count(const struct core *core, uint8_t op)
            op != PG_OP_RELOAD && op != PG_OP_FOLLOW;
 }
 
+static bool
+has_stopped_for(const struct core *core, int64_t ms)
+{
+    return core_is_stopping(core) && mono_sub(core->now, core->stop.asked_at) >= ms;
+}
+
+void
+server_excuse_writing(const struct core *core, struct machine *machine)
+{
+    if (mono_before(machine->since, core->server.written_at)) {
+        machine_excuse(machine, mono_sub(core->server.written_at, machine->since));
+    }
+}
+
+bool
+server_checkpoint_is_overdue(const struct core *core, struct effect_list *fx)
+{
+    const bool is_still = mono_sub(core->now, core->server.op_at) > CHECKPOINT_STILL_MS &&
+                          mono_sub(core->now, core->server.written_at) > CHECKPOINT_STILL_MS;
+
+    if (!is_still && !has_stopped_for(core, GRACE_CHECKPOINT_MS)) {
+        return false;
+    }
+    effect_log(fx,
+               LOG_LEVEL_WARN,
+               0,
+               "stop_overdue",
+               "the checkpoint %s: stopping now",
+               is_still ? "makes no progress" : "is too slow for the grace period");
+    return true;
+}
+
 void
 server_watch(struct core *core, struct effect_list *fx)
 {
     const uint8_t op = core->server.machine.state;
     const uint64_t progress = progress_of(core);
+    const bool has_written = core->pg.checkpoint_work != core->server.checkpoint_work &&
+                             core->pg.lingers_lsn == 0 && !has_stopped_for(core, GRACE_WRITING_MS);
 
-    if (progress != core->server.progress && does_progress_count(core, op)) {
+    if (has_written) {
+        core->server.written_at = core->now;
+    }
+    if ((progress != core->server.progress && does_progress_count(core, op)) ||
+        (has_written && op == PG_OP_STOP_FAST)) {
         move(core, fx, op);
     }
     core->server.progress = progress;
+    core->server.checkpoint_work = core->pg.checkpoint_work;
 }
 
 bool

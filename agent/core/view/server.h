@@ -16,6 +16,12 @@ extern const struct machine_table SERVER_MACHINE;
 /* Notes the progress of the operation in flight: its time begins again with each. */
 void server_watch(struct core *core, struct effect_list *fx);
 
+/* The time of that machine's state begins again whenever the checkpointer writes. */
+void server_excuse_writing(const struct core *core, struct machine *machine);
+
+/* True, with a line in the log, if an agent that stops can wait no longer for its checkpoint. */
+bool server_checkpoint_is_overdue(const struct core *core, struct effect_list *fx);
+
 /* Ends the operation in flight, and PostgreSQL with it. A start counts as failed for good. */
 void server_give_up(struct core *core, struct effect_list *fx);
 

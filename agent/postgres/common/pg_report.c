@@ -147,9 +147,10 @@ pg_report_progress(struct postgres *pg, uint64_t done_bytes, uint64_t total_byte
 }
 
 void
-pg_report_work(struct postgres *pg, uint64_t work)
+pg_report_work(struct postgres *pg, uint64_t work, uint64_t checkpoint_work)
 {
-    if (pg->facts.work != work) {
+    if (pg->facts.work != work || pg->facts.checkpoint_work != checkpoint_work) {
+        pg->facts.checkpoint_work = checkpoint_work;
         pg->facts.work = work;
         pg_report_tell(pg);
     }

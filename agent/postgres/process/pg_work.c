@@ -2,6 +2,8 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -12,16 +14,22 @@
 #include "agent/postgres/process/pg_job.h"
 #include "base/system/beat_timers.h"
 #include "base/system/proc.h"
+#include "base/system/small_file.h"
 
 #define EVERY_MS 1000
 #define YOUNG_S 2    /* a session that is tried and refused is no work */
 #define DEPTH_MAX 4  /* guardian, postmaster or tool, its processes, theirs */
 #define LITTLE_LOG 4 /* who only waits wakes up now and then: less than 16 ticks count as nothing */
 #define READ_IN_STOP 32 /* the oldest children, among them the checkpointer */
+#define WRITING_TICKS 2 /* between two looks; a process that only polls needs fewer */
+#define SLEEPS "\nvoluntary_ctxt_switches:"
 
 struct pg_work {
     uv_timer_t timer;
-    uint64_t n_on_disk; /* looks that found a job's thread at work, which is no child */
+    uint64_t n_on_disk;          /* looks that found a job's thread at work, which is no child */
+    uint64_t n_writing;          /* looks that found the checkpointer at work */
+    uint64_t checkpointer_ticks; /* at the last look */
+    uint64_t checkpointer_sleeps;
 };
 
 static double
@@ -67,6 +75,50 @@ work_below(int pid, int depth, int from, size_t most)
     return sum;
 }
 
+/* A client can choose the middle of a title, but the checkpointer is older than any session. */
+static pid_t
+find_checkpointer(pid_t parent, int depth)
+{
+    struct proc_list children = proc_list_children(parent);
+    pid_t found = 0;
+    pid_t child;
+    char title[160];
+
+    for (size_t n = 0; found == 0 && n < READ_IN_STOP && (child = proc_list_next(&children)) != 0;
+         n++) {
+        if (depth > 0) {
+            found = find_checkpointer(child, depth - 1);
+        } else if (small_file_read(title, sizeof title, "/proc/%d/cmdline", (int)child) > 0 &&
+                   strstr(title, ": checkpointer ") != NULL) {
+            found = child;
+        }
+    }
+    proc_list_close(&children);
+    return found;
+}
+
+/* The checkpointer uses the processor, or waits for a disk that has answered since the last look.
+ * A container's agent may not read /proc/PID/io of another user. */
+static void
+watch_checkpointer(struct pg_work *work, pid_t pid)
+{
+    struct proc_stat process;
+    char status[4096];
+
+    if (pid == 0 || !proc_stat_read(pid, &process)) {
+        return;
+    }
+    (void)small_file_read(status, sizeof status, "/proc/%d/status", (int)pid);
+    const char *line = strstr(status, SLEEPS);
+    const uint64_t sleeps = line == NULL ? 0 : strtoull(line + strlen(SLEEPS), NULL, 10);
+    const uint64_t ticks = process.cpu_ticks + process.faults;
+
+    work->n_writing += ticks >= work->checkpointer_ticks + WRITING_TICKS ||
+                       (process.state == 'D' && sleeps != work->checkpointer_sleeps);
+    work->checkpointer_ticks = ticks;
+    work->checkpointer_sleeps = sleeps;
+}
+
 /* The postmaster forks for each session that is tried while it starts: that is no progress.
  * While it stops, clients wait, and reading thousands of sessions would hold them up. */
 static void
@@ -88,12 +140,15 @@ on_timer(uv_timer_t *timer)
     if (server != NULL) {
         sum += work_below((int)pg_child_pid(server), 0, guardian + 1, most);
     }
+    if (server != NULL && (pg->op.type == PG_OP_CHECKPOINT || pg->op.type == PG_OP_STOP_FAST)) {
+        watch_checkpointer(pg->work, find_checkpointer((pid_t)pg_child_pid(server), guardian));
+    }
     if (tool != NULL) {
         sum += work_below((int)pg_child_pid(tool), 0, guardian, most);
     }
     pg->work->n_on_disk +=
         pg_job_is_on_disk(pg, PG_JOB_DATA) || pg_job_is_on_disk(pg, PG_JOB_DISCARD);
-    pg_report_work(pg, (sum >> LITTLE_LOG) + pg->work->n_on_disk);
+    pg_report_work(pg, (sum >> LITTLE_LOG) + pg->work->n_on_disk, pg->work->n_writing);
 }
 
 void

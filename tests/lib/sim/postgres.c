@@ -256,6 +256,7 @@ postgres_facts(const struct sim_node *n, struct pg_facts *f)
     f->version = upgrade_programs(n);
     f->exit_status = pg->exit_status;
     f->work = pg->work;
+    f->checkpoint_work = pg->checkpoint_work;
     if (pg->data == PG_DATA_EMPTY) {
         return;
     }

@@ -188,7 +188,8 @@ struct sim_pg {
     uint32_t promote_to;     /* the number of the timeline that a promotion begins */
     uint64_t least_fork_lsn; /* on the lease page */
     uint64_t op_life;
-    uint64_t work;           /* what is seen of an operation's progress */
+    uint64_t work; /* what is seen of an operation's progress */
+    uint64_t checkpoint_work;
     bool is_checkpoint_lost; /* it ends with a time-out */
     int64_t kill_at;         /* 0 = no kill under way */
     /* The lease page. */

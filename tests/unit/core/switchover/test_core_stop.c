@@ -367,6 +367,77 @@ a_restart_is_refused_while_a_switchover_runs(void **state)
     end();
 }
 
+static void
+delay_next(uint8_t op, int64_t ms)
+{
+    for (unsigned k = 0; lab.nodes[0].pg.op != op; k++) {
+        assert_true(k < 10000);
+        lab_run(&lab, 1);
+    }
+    lab_delay_op(&lab, 0, ms);
+}
+
+static void
+write_buffers(unsigned seconds)
+{
+    for (unsigned k = 0; k < seconds; k++) {
+        lab.nodes[0].pg.checkpoint_work++;
+        lab_run(&lab, 1000);
+    }
+}
+
+static void
+a_stop_waits_for_checkpoints_that_make_progress(void **state)
+{
+    (void)state;
+    for (unsigned hands_over = 0; hands_over < 2; hands_over++) {
+        begin(FAILOVER_DECLARED);
+        lab.nodes[0].core.config.on_stop = hands_over ? ON_STOP_HANDOVER : ON_STOP_STOP;
+        lab_stop(&lab, 0);
+        delay_next(PG_OP_CHECKPOINT, 36000);
+        write_buffers(35);
+        assert_int_equal(lab_primary(&lab), 0);
+        delay_next(PG_OP_STOP_FAST, 50000);
+        write_buffers(55);
+        assert_false(lab.nodes[0].is_on);
+        assert_true(lab.nodes[0].pg.is_shut_down);
+        assert_int_equal(lab_primary(&lab) > 0, hands_over);
+        end();
+    }
+}
+
+static void
+busy_sessions_do_not_excuse_a_checkpoint_that_hangs(void **state)
+{
+    (void)state;
+    begin(FAILOVER_DECLARED);
+    lab_stop(&lab, 0);
+    delay_next(PG_OP_CHECKPOINT, 100000);
+    for (unsigned k = 0; k < 7; k++) {
+        lab.nodes[0].pg.work++;
+        lab_run(&lab, 1000);
+    }
+    assert_true(lab_primary(&lab) > 0);
+    end();
+}
+
+static void
+a_stop_ends_within_its_grace_period_whatever_the_progress(void **state)
+{
+    (void)state;
+    for (unsigned hands_over = 0; hands_over < 2; hands_over++) {
+        begin(FAILOVER_AUTO);
+        lab.nodes[0].core.config.on_stop = hands_over ? ON_STOP_HANDOVER : ON_STOP_STOP;
+        lab_stop(&lab, 0);
+        delay_next(PG_OP_CHECKPOINT, 200000);
+        write_buffers(74);
+        delay_next(PG_OP_STOP_FAST, 200000);
+        write_buffers(40);
+        assert_false(lab.nodes[0].is_on);
+        end();
+    }
+}
+
 int
 main(void)
 {
@@ -385,6 +456,9 @@ main(void)
         cmocka_unit_test(a_restart_is_refused_while_a_switchover_runs),
         cmocka_unit_test(a_successor_that_is_on_its_way_is_waited_for),
         cmocka_unit_test(a_successor_that_dies_meanwhile_holds_nobody_up),
+        cmocka_unit_test(a_stop_waits_for_checkpoints_that_make_progress),
+        cmocka_unit_test(busy_sessions_do_not_excuse_a_checkpoint_that_hangs),
+        cmocka_unit_test(a_stop_ends_within_its_grace_period_whatever_the_progress),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
