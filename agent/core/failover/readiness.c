@@ -158,6 +158,9 @@ why_not_well(const struct cluster *cl, const struct candidate *to)
     if (sync_needs_standby(s) && n_followers < sync_count_wanted(s)) {
         return "the successor's commits would wait for more standbys than are left";
     }
+    if (candidate_delaying_commits(cl->core, cl->list, cl->n, to, false) != NULL) {
+        return "the successor's commits would wait for a standby's replay";
+    }
     return NULL;
 }
 
@@ -180,6 +183,11 @@ say_causes(const struct cluster *cl, struct readiness *out)
             say(out, "; %s: %s", name_of(c), health_text(c->status->health));
         } else if (is_standby && c->lack == LACK_OWN) {
             say(out, "; %s lacks %s", name_of(c), c->status->pg.lacks);
+        } else if (is_standby && candidate_backlog(&c->status->pg) != 0) {
+            say(out,
+                "; %s has %llu MB to replay",
+                name_of(c),
+                (unsigned long long)(candidate_backlog(&c->status->pg) >> 20));
         }
     }
 }

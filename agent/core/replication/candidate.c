@@ -13,11 +13,13 @@
 #include "agent/core/view/tags.h"
 #include "base/require.h"
 #include "store/state/admission.h"
+#include "store/state/sync.h"
 #include "store/state/voters.h"
 
 #define SILENT_MS 10000
 #define BACKLOG_BYTES (UINT64_C(64) << 20) /* about a second of replay, or more */
-#define LONG_MS 60000                      /* a machine that is started again is back by then */
+#define PLANNED_BYTES (UINT64_C(16) << 20)
+#define LONG_MS 60000 /* a machine that is started again is back by then */
 
 static const char OTHER_TIMELINE[] = "it has not reached the newest timeline";
 
@@ -192,6 +194,47 @@ candidate_why_not_close(const struct core *core,
         holder->status->pg.lsn <= c->status->pg.replay_lsn + max_lag_or_default(core);
 
     return is_close ? NULL : "it lags";
+}
+
+static bool
+lags(const struct candidate *holder, const struct candidate *c, bool is_planned)
+{
+    const struct pg_facts *pg = &c->status->pg;
+
+    return is_planned ? holder->status->pg.lsn > pg->replay_lsn + PLANNED_BYTES
+                      : candidate_backlog(pg) != 0;
+}
+
+const struct candidate *
+candidate_delaying_commits(const struct core *core,
+                           const struct candidate *list,
+                           size_t n,
+                           const struct candidate *to,
+                           bool is_planned)
+{
+    const struct state *s = &core->state;
+    const struct candidate *holder = candidate_find(list, n, s->holder);
+    const struct candidate *late = NULL;
+    unsigned n_close = 0;
+
+    if (to == NULL || holder == NULL || !holder->is_fresh || state_is_following(s)) {
+        return NULL;
+    }
+    if (is_planned && to != holder && lags(holder, to, true)) {
+        return to;
+    }
+    for (const struct candidate *c = list; c < list + n; c++) {
+        if (c == to || c == holder || !c->is_fresh || c->status->is_nosync ||
+            !c->status->pg.is_streaming) {
+            continue;
+        }
+        if (lags(holder, c, is_planned)) {
+            late = c;
+        } else {
+            n_close++;
+        }
+    }
+    return sync_needs_standby(s) && n_close < sync_count_wanted(s) ? late : NULL;
 }
 
 const char *

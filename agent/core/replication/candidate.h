@@ -113,6 +113,17 @@ const char *candidate_why_not_close(const struct core *core,
                                     const struct candidate *holder,
                                     const struct candidate *c);
 
+/*
+ * A standby connects to a new or restarted primary only when it has replayed what it has. Returns a
+ * standby whose replay the commits of `to` would wait for in that way, or NULL. Planned work can
+ * wait for a smaller lag than is worth an alarm.
+ */
+const struct candidate *candidate_delaying_commits(const struct core *core,
+                                                   const struct candidate *list,
+                                                   size_t n,
+                                                   const struct candidate *to,
+                                                   bool is_planned);
+
 /* Why that member could not take the reign over now, as far as this one knows; NULL = it could. */
 const char *core_why_unfit(const struct core *core, uint64_t id);
 

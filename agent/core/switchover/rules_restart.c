@@ -7,6 +7,7 @@
 
 #include <stdio.h>
 
+#include "agent/core/replication/candidate.h"
 #include "agent/core/switchover/rules_hold.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/machine.h"
@@ -17,12 +18,15 @@
 
 #define OVER MACHINE_BIT(RESTART_NONE)
 #define GATE_MS 10000
+#define REPLAY_MS 45000 /* hactl waits a minute for the answer */
 
 static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 
 /* clang-format off */
 static const struct machine_row ROWS[] = {
-    [RESTART_NONE] = MACHINE_RESTS("none", MACHINE_BIT(RESTART_CHECKPOINT) | MACHINE_BIT(RESTART_QUIET)),
+    [RESTART_NONE] = MACHINE_RESTS("none", MACHINE_BIT(RESTART_REPLAY) | MACHINE_BIT(RESTART_CHECKPOINT) | MACHINE_BIT(RESTART_QUIET)),
+    [RESTART_REPLAY] = MACHINE_WAITS("wait for replay", MACHINE_BIT(RESTART_CHECKPOINT) | OVER,
+                                     WAITS_FOR_PEER, REPLAY_MS + 10000, RESTART_NONE),
     [RESTART_CHECKPOINT] = MACHINE_WAITS("checkpoint", MACHINE_BIT(RESTART_QUIET) | OVER,
                                          WAITS_FOR_OPERATION, 120000, RESTART_NONE),
     [RESTART_QUIET] = MACHINE_WAITS("quiet", MACHINE_BIT(RESTART_STOP) | OVER,
@@ -69,7 +73,7 @@ on_late(struct core *core, struct effect_list *fx, uint8_t from)
            HA_ETIMEOUT,
            REASON_OUTCOME_UNKNOWN,
            from == RESTART_CHECKPOINT ? "the checkpoint takes too long; nothing was stopped"
-           : from == RESTART_QUIET    ? "PostgreSQL could not be stopped"
+           : from <= RESTART_QUIET    ? "PostgreSQL could not be stopped"
                                       : "PostgreSQL did not come back in time; see its log");
 }
 
@@ -160,6 +164,38 @@ begin_checkpoint(struct core *core, struct effect_list *fx)
     ENSURE(core->server.op == PG_OP_CHECKPOINT, "a restart waits for a checkpoint that has begun");
 }
 
+static const struct member *
+late_standby(const struct core *core)
+{
+    struct candidate list[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list(core, list);
+    const struct candidate *late =
+        candidate_delaying_commits(core, list, n, candidate_find(list, n, core->durable.id), true);
+
+    return late == NULL ? NULL : late->member;
+}
+
+/* A standby may never catch up, and the restart may be what cures that. */
+static void
+await_replay(struct core *core, struct effect_list *fx)
+{
+    if (!core_is_holder(core) || core->state.handover != 0 ||
+        core->handover.machine.state != HANDOVER_NONE) {
+        finish(core,
+               fx,
+               HA_ECANCELED,
+               REASON_SWITCHOVER_RUNNING,
+               "the primary is changing; nothing was stopped");
+    } else if (core->pg.run != PG_RUN_UP || core->server.is_killing) {
+        finish(
+            core, fx, HA_ECANCELED, REASON_NOT_RUNNING, "PostgreSQL ended before it was stopped");
+    } else if (core->server.op == PG_OP_NONE &&
+               (late_standby(core) == NULL ||
+                mono_sub(core->now, core->restart.machine.since) >= REPLAY_MS)) {
+        begin_checkpoint(core, fx);
+    }
+}
+
 bool
 restart_stop_only(struct core *core, struct effect_list *fx)
 {
@@ -190,6 +226,13 @@ restart_on_request(struct core *core, struct effect_list *fx, uint64_t token, bo
     core->restart.is_stop_only = false;
     if (core->pg.is_in_recovery || is_hung(core)) {
         begin_quiet(core, fx);
+        return;
+    }
+    const struct member *late = late_standby(core);
+
+    if (late != NULL) {
+        move(core, fx, RESTART_REPLAY);
+        effect_log(fx, LOG_LEVEL_INFO, 0, "restart", "waiting for the replay of %s", late->address);
         return;
     }
     begin_checkpoint(core, fx);
@@ -246,6 +289,8 @@ restart_step(struct core *core, struct effect_list *fx)
         tell_failed_start(core, fx);
     } else if (core_is_stopping(core)) {
         finish(core, fx, HA_ECANCELED, REASON_CANCELED, "the agent is stopping");
+    } else if (core->restart.machine.state == RESTART_REPLAY) {
+        await_replay(core, fx);
     } else if (core->restart.machine.state == RESTART_QUIET) {
         stop_when_quiet(core, fx);
     }

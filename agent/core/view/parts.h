@@ -71,6 +71,7 @@ struct hold {
 /* A restart that an operator asked for. */
 enum restart_state {
     RESTART_NONE = 0,
+    RESTART_REPLAY, /* of standbys that commits would wait for afterwards */
     RESTART_CHECKPOINT,
     RESTART_QUIET,
     RESTART_STOP,

@@ -113,6 +113,9 @@ it_knows_when_the_choice_would_not_end_well(void **unused)
         expect(false, "hactl guarantee");
         commits_wait_for(SYNC_STRICT, 2);
         expect(false, "commits would wait");
+        commits_wait_for(SYNC_QUORUM, 1);
+        said_by(N3)->pg.replay_lsn = 0x100;
+        expect(false, "wait for a standby's replay; n3 has 79 MB to replay");
     }
 }
 

@@ -438,6 +438,62 @@ a_stop_ends_within_its_grace_period_whatever_the_progress(void **state)
     }
 }
 
+#define LAG_BYTES (32U << 20)
+
+static void
+begin_after_bulk_load(void)
+{
+    struct sim_pg *primary;
+
+    lab_init(&lab, 3, 0, FAILOVER_AUTO);
+    for (unsigned i = 0; i < 3; i++) {
+        lab.nodes[i].config.declaration.sync = SYNC_QUORUM;
+        lab_power_on(&lab, i);
+    }
+    assert_true(lab_run_until_healthy(&lab, 0, 20000));
+    primary = &lab.nodes[0].pg;
+    primary->lsn += LAG_BYTES;
+    lab.sim->branches[primary->branch].end = primary->lsn;
+    lab_run(&lab, 10000);
+}
+
+static void
+a_stop_waits_for_the_standby_that_the_successor_will_need(void **state)
+{
+    (void)state;
+    begin_after_bulk_load();
+    lab.nodes[2].pg.unreplayed = LAG_BYTES;
+    lab_run(&lab, 3000);
+    stop_in_turn(0);
+    lab_run(&lab, 40000);
+    assert_int_equal(lab_primary(&lab), 0);
+    lab.nodes[2].pg.unreplayed = 0;
+    lab_run(&lab, 5000);
+    assert_true(lab_primary(&lab) > 0);
+    end();
+}
+
+static void
+a_restart_waits_a_while_for_one_standby_to_catch_up(void **state)
+{
+    (void)state;
+    for (unsigned catches_up = 0; catches_up < 2; catches_up++) {
+        begin_after_bulk_load();
+        const uint64_t replies = lab.nodes[0].n_replies;
+
+        lab.nodes[1].pg.unreplayed = lab.nodes[2].pg.unreplayed = LAG_BYTES;
+        lab_run(&lab, 3000);
+        lab_request(&lab, 0, REQUEST_RESTART);
+        lab_run(&lab, 30000);
+        assert_int_equal(lab.nodes[0].n_replies, replies);
+        lab.nodes[1].pg.unreplayed = catches_up ? 0 : LAG_BYTES;
+        lab_run(&lab, catches_up ? 5000 : 29000);
+        assert_int_equal(lab.nodes[0].n_replies, replies + 1);
+        assert_int_equal(lab.nodes[0].last_reply_rc, HA_OK);
+        end();
+    }
+}
+
 int
 main(void)
 {
@@ -459,6 +515,8 @@ main(void)
         cmocka_unit_test(a_stop_waits_for_checkpoints_that_make_progress),
         cmocka_unit_test(busy_sessions_do_not_excuse_a_checkpoint_that_hangs),
         cmocka_unit_test(a_stop_ends_within_its_grace_period_whatever_the_progress),
+        cmocka_unit_test(a_stop_waits_for_the_standby_that_the_successor_will_need),
+        cmocka_unit_test(a_restart_waits_a_while_for_one_standby_to_catch_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
