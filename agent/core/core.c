@@ -53,6 +53,7 @@
 #include "agent/core/wal/rules_digest.h"
 #include "agent/core/wal/rules_mile.h"
 #include "agent/core/wal/rules_position.h"
+#include "agent/core/wal/rules_stored.h"
 #include "agent/core/wal/rules_torn.h"
 #include "agent/core/wal/rules_unasked.h"
 #include "agent/core/wal/rules_whole.h"
@@ -431,6 +432,7 @@ take_event(struct core *core, const struct event *event, struct effect_list *fx)
         lease_on_death(core, fx, &event->death);
         break;
     case EVENT_MILE:
+        stored_on_result(core, &event->mile);
         torn_on_result(core, &event->mile);
         mile_on_result(core, fx, &event->mile);
         break;
@@ -495,6 +497,7 @@ decide_step(struct core *core, const struct event *event, struct effect_list *fx
         copies_watch(core);
         max_lag_watch(core);
         unasked_watch(core, fx);
+        stored_watch(core, fx);
         digest_watch(core, fx);
         whole_watch(core, fx);
         governor_step(core, fx);

@@ -118,6 +118,7 @@ fill_comparison(const struct core *core, struct status *st)
     st->has_lost_wal = s->opened_reign != 0 && core->whole.lacking_reign == s->opened_reign;
     st->heard_reign = core->heard.reign;
     st->heard_lsn = core->heard.lsn;
+    st->stored_lsn = core->stored.lsn;
     st->wal_digest = digest_said(core);
     st->unasked = core->durable.unasked | core->durable_saved.unasked;
     st->unasked_lsn = d->unasked_lsn;
@@ -249,7 +250,8 @@ static bool
 is_comparison_news(const struct status *old, const struct status *st)
 {
     return old->has_lost_wal != st->has_lost_wal || old->wal_digest.lsn != st->wal_digest.lsn ||
-           old->unasked != st->unasked || old->answered_lsn != st->answered_lsn;
+           old->unasked != st->unasked || old->answered_lsn != st->answered_lsn ||
+           old->stored_lsn != st->stored_lsn;
 }
 
 static bool

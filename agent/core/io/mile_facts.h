@@ -29,6 +29,7 @@ enum mile_job_kind {
     MILE_JOB_DIGEST,  /* of the last records before a position */
     MILE_JOB_TAIL,    /* where the whole records of a standby's WAL end */
     MILE_JOB_VOID,    /* lets recovery give up the record at a fork, if that record is torn */
+    MILE_JOB_STORED,  /* as MEASURE, beside a standby that replays */
 };
 
 struct mile_job {

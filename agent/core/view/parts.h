@@ -494,6 +494,12 @@ struct digest_part {
     struct mono asked_at;
 };
 
+/* The end of the WAL that the own standby has yet to replay. */
+struct stored {
+    bool is_asked;
+    uint64_t lsn; /* 0 = not known */
+};
+
 struct unasked_part {
     struct mono noticed_at; /* from then on a member that hears this one knows its note */
     uint64_t answered_lsn;  /* of another member's note */

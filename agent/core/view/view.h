@@ -189,6 +189,7 @@ struct core {
     struct replayed replayed[HA_MEMBER_SLOTS]; /* copies.c */
     struct position_part position;             /* rules_position.c */
     struct whole whole;                        /* rules_whole.c */
+    struct stored stored;                      /* rules_stored.c */
     struct digest_part digest;                 /* rules_digest.c */
     struct unasked_part unasked;               /* rules_unasked.c */
     struct heard heard;                        /* max_lag.c */

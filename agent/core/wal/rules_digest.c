@@ -13,10 +13,13 @@
 
 /* How far a member's WAL is known to be that of this timeline of the cluster; 0 = not at all. */
 static uint64_t
-reach(const struct core *core, const struct pg_facts *pg, uint32_t timeline)
+reach(const struct core *core, const struct pg_facts *pg, uint64_t stored_lsn, uint32_t timeline)
 {
     const struct state *s = &core->state;
 
+    if (stored_lsn != 0 && timeline == s->timeline) {
+        return stored_lsn;
+    }
     if (pg->run != PG_RUN_UP || pg->sysid != s->sysid || pg->timeline < timeline ||
         !rejoin_is_of_ledger(s, pg->timeline, pg->lineage)) {
         return 0;
@@ -37,7 +40,7 @@ reach_of(const struct core *core, const struct candidate *c)
 {
     return c->status->level_highest < LEVEL_UNASKED
                ? 0
-               : reach(core, &c->status->pg, core->pg.control_timeline);
+               : reach(core, &c->status->pg, c->status->stored_lsn, core->pg.control_timeline);
 }
 
 /* Two histories that have parted never meet again, so the last common position says the most. */
@@ -103,7 +106,7 @@ question(const struct core *core)
         const struct wal_digest *q = &p->status.wal_digest;
 
         if (q->is_question && peer_is_fresh(core, p) &&
-            reach(core, &core->pg, q->timeline) >= q->lsn) {
+            reach(core, &core->pg, core->stored.lsn, q->timeline) >= q->lsn) {
             return q;
         }
     }

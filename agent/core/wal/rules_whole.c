@@ -57,6 +57,14 @@ has_more(const struct core *core, const struct candidate *c, struct own_wal own)
            (pg->run == PG_RUN_UP && pg->replay_lsn > own.end_lsn);
 }
 
+/* A standby that has stored more is waited for, because its replay may end earlier. */
+static bool
+has_stored_no_more(const struct core *core, const struct candidate *c, struct own_wal own)
+{
+    return core_is_holder(core) && c->status->reign == core->state.reign &&
+           c->status->stored_lsn != 0 && c->status->stored_lsn <= own.end_lsn;
+}
+
 struct others {
     bool has_more;
     bool has_data;
@@ -90,7 +98,9 @@ ask_others(const struct core *core, struct candidate all[HA_MEMBER_SLOTS], struc
             o.unasked |= bit;
             continue;
         }
-        if (!copies_shows_its_wal(core, c)) {
+        if (has_stored_no_more(core, c, own)) {
+            o.has_data = true;
+        } else if (!copies_shows_its_wal(core, c)) {
             o.slow = c;
             o.unasked |= bit;
         }

@@ -6,6 +6,7 @@
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_task.h"
+#include "agent/postgres/datadir/pg_control.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/wal/pg_mile_files.h"
 #include "base/require.h"
@@ -15,10 +16,27 @@ struct pg_mile {
     struct pg_mile_work work; /* the pool's while it runs */
 };
 
+/* A restartpoint may have removed a segment ahead of the reader, which looks like the end of the
+ * WAL. The control file is written before that removal. */
+static bool
+is_behind_replay(const struct pg_mile_work *work)
+{
+    struct pg_control control;
+
+    return !pg_control_read(work->pgdata, &control) ||
+           work->result.end_lsn <= control.checkpoint_lsn ||
+           work->result.end_lsn < control.min_recovery_lsn;
+}
+
 static void
 run(struct postgres *pg)
 {
-    pg_mile_files_run(&pg->mile->work);
+    struct pg_mile_work *work = &pg->mile->work;
+
+    pg_mile_files_run(work);
+    if (work->job.kind == MILE_JOB_STORED && is_behind_replay(work)) {
+        work->result.end_lsn = 0;
+    }
 }
 
 static void

@@ -323,7 +323,8 @@ pg_mile_files_run(struct pg_mile_work *work)
                                                 [MILE_JOB_VERIFY] = verify,
                                                 [MILE_JOB_DIGEST] = digest,
                                                 [MILE_JOB_TAIL] = read_tail,
-                                                [MILE_JOB_VOID] = void_torn_record};
+                                                [MILE_JOB_VOID] = void_torn_record,
+                                                [MILE_JOB_STORED] = measure};
     struct wal w = {.work = work, .fd = -1};
     int rc = open_wal(&w);
 

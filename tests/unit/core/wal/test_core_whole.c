@@ -300,6 +300,60 @@ the_wal_of_a_successor_is_not_missed(void **unused)
     assert_int_equal(lab.nodes[0].core.whole.lacking_reign, 0);
 }
 
+#define REPLAY_MS 12000
+
+/* Returns shortly before the standbys have replayed their WAL. */
+static void
+boot_all_with_long_replays(void)
+{
+    for (unsigned i = 1; i < 3; i++) {
+        lab_power_off(&lab, i);
+        lab_power_on(&lab, i);
+    }
+    lab_power_on(&lab, 0);
+    for (int64_t ms = 0; ms < REPLAY_MS - 1000; ms += 10) {
+        lab_run(&lab, 10);
+        for (unsigned i = 1; i < 3; i++) {
+            if (lab.nodes[i].pg.op == PG_OP_START_STANDBY) {
+                lab_delay_op(&lab, i, REPLAY_MS - ms);
+            }
+        }
+    }
+    assert_int_equal(lab.nodes[1].pg.run, PG_RUN_STARTING);
+}
+
+static void
+only_a_whole_primary_starts_while_the_standbys_replay(void **unused)
+{
+    (void)unused;
+    for (enum fault fault = FAULT_NONE; fault <= FAULT_RESET; fault++) {
+        begin(3, FAILOVER_AUTO, SYNC_QUORUM);
+        const struct sim_place last = fail_primary(fault);
+        const struct sim_pg *pg = &lab.nodes[0].pg;
+
+        boot_all_with_long_replays();
+        assert_int_equal(pg->run == PG_RUN_UP && !pg->is_in_recovery, fault == FAULT_NONE);
+        run_until_served(last);
+    }
+}
+
+static void
+other_records_are_found_while_the_standbys_replay(void **unused)
+{
+    (void)unused;
+    begin(3, FAILOVER_AUTO, SYNC_QUORUM);
+    const struct sim_place last = fail_primary(FAULT_LOST_END);
+    struct sim_pg *pg = &lab.nodes[0].pg;
+
+    lab.sim->branches[lab.sim->n_branches] = (struct sim_branch){
+        .timeline = 1, .parent = pg->branch, .fork = pg->lsn, .end = last.lsn + LOST_BYTES};
+    pg->branch = lab.sim->n_branches++;
+    pg->lsn = last.lsn + LOST_BYTES;
+    boot_all_with_long_replays();
+    assert_int_not_equal(lab.nodes[0].core.durable.parted_lsn, 0);
+    run_until_served(last);
+}
+
 static int
 tear_down(void **unused)
 {
@@ -327,6 +381,8 @@ main(void)
         TEST(a_standby_that_has_lost_wal_does_not_answer_for_the_primary),
         TEST(of_two_members_the_primary_waits_for_a_standby_that_boots_later),
         TEST(the_wal_of_a_successor_is_not_missed),
+        TEST(only_a_whole_primary_starts_while_the_standbys_replay),
+        TEST(other_records_are_found_while_the_standbys_replay),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
