@@ -19,24 +19,25 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define LEVEL_LOWEST 1      /* older files and messages are refused */
-#define LEVEL_VERIFIED 2    /* members have keys of their own, and their servers verified TLS */
-#define LEVEL_DOCUMENT 3    /* the replicated document: store/document/document.h */
-#define LEVEL_LIFE 4        /* major upgrades, a second site, members without a vote */
-#define LEVEL_MILE 5        /* what a dead server left of its WAL is on record */
-#define LEVEL_POSITION 6    /* how much WAL there was is on record: store/state/position.h */
-#define LEVEL_LARGE 6       /* the document holds 4,096 entries instead of 512 */
-#define LEVEL_CONSENT 7     /* who agreed to a loss is on record: store/state/consent.h */
-#define LEVEL_SHORT_LEASE 7 /* members are patient with a slow holder of a short lease */
-#define LEVEL_ORIGIN 8      /* the level from which a cluster came is on record: state_origin() */
-#define LEVEL_UNASKED 8     /* a primary that could not ask a member tells it where it went on */
-#define LEVEL_NEVER_ALONE 8 /* the log knows that a holder has acknowledged nothing alone */
-#define LEVEL_LINKS 8       /* a status says whom its sender hears */
-#define LEVEL_ENVIRONMENT 8 /* each environment's settings are on record: environment.h */
-#define LEVEL_PENDING 9     /* the log knows whether a declaration has taken effect: consent.h */
-#define LEVEL_SUSPENSION 9  /* a forced recovery suspends the wait for standbys: sync.h */
-#define LEVEL_CONFIRMED 9   /* how far commits were confirmed is on record: position.h */
-#define LEVEL_CURRENT 9     /* the highest that is not made up */
+#define LEVEL_LOWEST 1        /* older files and messages are refused */
+#define LEVEL_VERIFIED 2      /* members have keys of their own, and their servers verified TLS */
+#define LEVEL_DOCUMENT 3      /* the replicated document: store/document/document.h */
+#define LEVEL_LIFE 4          /* major upgrades, a second site, members without a vote */
+#define LEVEL_MILE 5          /* what a dead server left of its WAL is on record */
+#define LEVEL_POSITION 6      /* how much WAL there was is on record: store/state/position.h */
+#define LEVEL_LARGE 6         /* the document holds 4,096 entries instead of 512 */
+#define LEVEL_CONSENT 7       /* who agreed to a loss is on record: store/state/consent.h */
+#define LEVEL_SHORT_LEASE 7   /* members are patient with a slow holder of a short lease */
+#define LEVEL_ORIGIN 8        /* the level from which a cluster came is on record: state_origin() */
+#define LEVEL_UNASKED 8       /* a primary that could not ask a member tells it where it went on */
+#define LEVEL_NEVER_ALONE 8   /* the log knows that a holder has acknowledged nothing alone */
+#define LEVEL_LINKS 8         /* a status says whom its sender hears */
+#define LEVEL_ENVIRONMENT 8   /* each environment's settings are on record: environment.h */
+#define LEVEL_PENDING 9       /* the log knows whether a declaration has taken effect: consent.h */
+#define LEVEL_URGENT_REWIND 9 /* a rewind that commits wait for runs beside a base backup */
+#define LEVEL_SUSPENSION 9    /* a forced recovery suspends the wait for standbys: sync.h */
+#define LEVEL_CONFIRMED 9     /* how far commits were confirmed is on record: position.h */
+#define LEVEL_CURRENT 9       /* the highest that is not made up */
 
 #ifdef HA_TEST_NEXT_LEVEL
 #define LEVEL_HIGHEST (LEVEL_CURRENT + 1)

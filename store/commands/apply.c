@@ -17,6 +17,7 @@
 #include "store/state/listing.h"
 #include "store/state/pins.h"
 #include "store/state/position.h"
+#include "store/state/rebuilds.h"
 #include "store/state/state_check.h"
 #include "store/state/sync.h"
 #include "store/state/upgrade.h"
@@ -636,7 +637,7 @@ apply_rebuild(struct state *s, const struct command *c)
     if (!member_is_current(m) || !kind_has_database(m->kind) ||
         (m->id == s->holder && !state_is_following(s)) || c->rebuild.reign != s->reign ||
         s->is_vacant || !s->is_opened || !may_be_replaced(s, c) ||
-        (c->rebuild.rung != REBUILD_CLEAR && !state_may_rebuild(s, m->id))) {
+        (c->rebuild.rung != REBUILD_CLEAR && !state_may_rebuild(s, m->id, c->rebuild.rung))) {
         return HA_EREFUSED;
     }
     m->rebuild = c->rebuild.reign;

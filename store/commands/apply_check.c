@@ -133,11 +133,13 @@ count_databases(const struct state *s, uint8_t kind)
 }
 
 static void
-check_rebuilds(const struct state *a, uint8_t kind, const struct state *b)
+check_rebuilds(const struct state *a, uint8_t kind, const struct state *b, uint8_t rung)
 {
     const size_t n = count_rebuilds(b, kind);
+    const bool is_urgent = rung == REBUILD_REWIND && sync_needs_standby(b) &&
+                           count_databases(b, kind) - n <= sync_count_wanted(b);
 
-    ENSURE(n <= count_rebuilds(a, kind) || n == 1 ||
+    ENSURE(n <= count_rebuilds(a, kind) || n == 1 || is_urgent ||
                count_databases(b, kind) - n > count_databases(b, kind) / 2,
            "INV-7: a majority of the copies is left alone");
 }
@@ -268,8 +270,8 @@ check_effect(const struct state *a, const struct command *c, const struct state 
         break;
     case COMMAND_REBUILD:
         if (c->rebuild.member != b->holder) { /* a standby leader waits for nobody */
-            check_rebuilds(a, MEMBER_DATABASE, b);
-            check_rebuilds(a, MEMBER_READER, b);
+            check_rebuilds(a, MEMBER_DATABASE, b, c->rebuild.rung);
+            check_rebuilds(a, MEMBER_READER, b, REBUILD_COPY);
         }
         break;
     default:

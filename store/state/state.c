@@ -154,32 +154,6 @@ lineage_extend(uint64_t parent, uint32_t parent_timeline, uint64_t fork_lsn)
     return h == 0 ? 1 : h;
 }
 
-bool
-state_may_rebuild(const struct state *state, uint64_t id)
-{
-    const struct member *self = state_member(state, id);
-    const uint8_t kind =
-        self != NULL && self->kind == MEMBER_READER ? MEMBER_READER : MEMBER_DATABASE;
-    size_t n_copies = 0;
-    size_t n_replaced = 1; /* with that member */
-
-    if (self != NULL && self->rebuild != 0 && self->rebuild_rung != REBUILD_CLEAR) {
-        return true; /* its data count for nothing since then: nobody is the poorer */
-    }
-    if (id == state->holder && state->site.follows_from != 0) {
-        return true; /* a standby leader: the others are copied from it, so they wait for it */
-    }
-    for (size_t i = 0; i < state_slots(state); i++) {
-        const struct member *m = &state->members[i];
-
-        if (member_is_current(m) && m->kind == kind) {
-            n_copies++;
-            n_replaced += m->id != id && m->rebuild != 0 && m->rebuild_rung != REBUILD_CLEAR;
-        }
-    }
-    return n_replaced == 1 || n_copies - n_replaced >= n_copies / 2 + 1;
-}
-
 void
 declaration_sort(struct declaration *d)
 {

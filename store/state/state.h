@@ -330,13 +330,6 @@ bool state_is_accepting(const struct state *state);
 /* The history row of a reign, or NULL when it is no longer remembered. */
 const struct reign_row *state_reign(const struct state *state, uint64_t reign);
 
-/*
- * True when that member's data may be replaced now: a majority of the copies must be left alone, or
- * no other is being replaced. Whose data are on record as replaced already goes on. Voters and
- * readers are counted apart.
- */
-bool state_may_rebuild(const struct state *state, uint64_t id);
-
 /* Puts the members in the one order that digests are made over. */
 void declaration_sort(struct declaration *d);
 

@@ -23,6 +23,7 @@
 #include "agent/core/view/server.h"
 #include "base/reason.h"
 #include "base/require.h"
+#include "store/state/rebuilds.h"
 #include "store/state/sync.h"
 
 #define PAUSE_MS 5000 /* after a copy that failed: others may have one meanwhile */
@@ -252,7 +253,7 @@ rebuild_ask(struct core *core, struct effect_list *fx, uint8_t rung, const char 
                      core->survey.obstacle[0] == 0 ? why : core->survey.obstacle);
         return false;
     }
-    if (!state_may_rebuild(&core->state, core->durable.id)) {
+    if (!state_may_rebuild(&core->state, core->durable.id, rung)) {
         core_explain(core, fx, RULE_REBUILD_TURN, why);
         return false;
     }
