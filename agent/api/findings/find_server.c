@@ -143,6 +143,7 @@ say_healing(const struct picture_member *m, char out[WORDS_MAX])
                        WORDS_MAX,
                        "%stype: hactl reinit %s",
                        phase == HEAL_NOT_SPARED ? "commits depend on it; to rebuild it anyway, "
+                       : phase == HEAL_NO_ROOM  ? "no room for a second copy; to replace its data, "
                        : phase == HEAL_FAILED   ? "a rebuild has not cured it; see its log, then "
                                                 : "",
                        m->name);

@@ -489,6 +489,7 @@ void
 rebuild_on_done(struct core *core, struct effect_list *fx, uint8_t op, int rc, const char *text)
 {
     survey_is_used(core, fx);
+    core->rebuild.lacks_room = op == PG_OP_CLONE && rc == HA_ENOSPC;
     survey_note_obstacle(core, rc == HA_ECANCELED ? HA_OK : rc, text);
     if (op == PG_OP_REWIND && rc != HA_EREFUSED) {
         core->rebuild.is_rewind_over = rc != HA_OK;

@@ -98,7 +98,7 @@ phase_of(const struct core *core)
     }
     /* A further copy would push out the first data, and the disk would damage that one too. */
     if (sound_keeps_old(core) || !mono_reached(core->now, h->retry_at)) {
-        return HEAL_FAILED;
+        return core->rebuild.lacks_room ? HEAL_NO_ROOM : HEAL_FAILED;
     }
     if (h->passed_at.ms == 0 || mono_sub(core->now, h->passed_at) >= PASS_COUNTS_MS) {
         return HEAL_AWAITS_SOURCE;

@@ -27,6 +27,7 @@ enum heal_phase {
     HEAL_NOT_SPARED,    /* commits depend on this standby */
     HEAL_COPIES,
     HEAL_FAILED,  /* the copy has failed, or is damaged too */
+    HEAL_NO_ROOM, /* for a copy next to the damaged data */
     HEAL_UNCLEAR, /* what a later version says; never sent */
 };
 

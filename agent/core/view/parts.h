@@ -160,6 +160,7 @@ struct rebuild {
     char why[HA_WHY_MAX];
     bool is_wished;      /* an operator asked for it: due also when it streams */
     bool is_rewind_over; /* it failed under this reign: a base backup comes next */
+    bool lacks_room;     /* the last base backup has failed for that */
     uint32_t failures;
     struct mono after; /* a pause after one that failed, for others to have one */
     struct mono discard_after;

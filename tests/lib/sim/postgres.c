@@ -551,6 +551,9 @@ end_clone(struct sim_node *n)
         ailments_refuse_senders(from)) {
         return HA_EFAILED;
     }
+    if (n->fits_one_copy && (pg->scrub.wish.keeps_data || n->upgrade.disk.old_number != 0)) {
+        return HA_ENOSPC;
+    }
     n->ails[AIL_WAL_REMOVED] = false;
     pg->has_old = pg->data != PG_DATA_EMPTY;
     scrub_on_copy(n, from);

@@ -254,9 +254,10 @@ struct sim_node {
     struct sim *sim;
     uint8_t self;
     char address[HA_ADDRESS_MAX];
-    bool is_reader; /* as the next deploy lists it */
-    bool is_wanted; /* someone starts it again when it ends */
-    bool is_on;     /* the agent lives */
+    bool fits_one_copy; /* a test says so of its disk */
+    bool is_reader;     /* as the next deploy lists it */
+    bool is_wanted;     /* someone starts it again when it ends */
+    bool is_on;         /* the agent lives */
     bool is_ending;
     bool is_killed;     /* and its guardian has the death certificate still */
     bool is_restarting; /* stops by plan, comes back with another environment */

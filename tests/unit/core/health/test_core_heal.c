@@ -249,6 +249,19 @@ a_delayed_standby_is_left_to_an_operator(void **state)
     assert_int_equal(n_copies, 0);
 }
 
+static void
+a_healing_without_room_says_so_and_a_reinit_cures_it(void **state)
+{
+    (void)state;
+    begin(FAILOVER_DECLARED, SYNC_OFF);
+    lab.nodes[2].fits_one_copy = pg_of(2)->has_bad_page = true;
+    run(60000);
+    assert_int_equal(lab.nodes[2].core.status.heal, HEAL_NO_ROOM);
+    lab_request(&lab, 2, REQUEST_REINIT);
+    run(60000);
+    assert_true(pg_of(2)->is_streaming && !pg_of(2)->has_bad_page);
+}
+
 int
 main(void)
 {
@@ -265,6 +278,7 @@ main(void)
         cmocka_unit_test(a_source_passes_only_in_a_comparison_with_a_standby),
         cmocka_unit_test(a_healing_takes_the_turn_from_a_long_scrub),
         cmocka_unit_test(a_delayed_standby_is_left_to_an_operator),
+        cmocka_unit_test(a_healing_without_room_says_so_and_a_reinit_cures_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
