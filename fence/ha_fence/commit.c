@@ -76,6 +76,12 @@ sync_wait_was_cancelled(XLogRecPtr end, bool is_commit)
     } else if (synchronous_commit == SYNCHRONOUS_COMMIT_REMOTE_APPLY && is_commit) {
         mode = SYNC_REP_WAIT_APPLY;
     }
+#ifdef PG_HAVE_8BYTE_SINGLE_COPY_ATOMICITY
+    /* The position only grows. The WAL sender that woke this session still holds the lock. */
+    if (__atomic_load_n(&WalSndCtl->lsn[mode], __ATOMIC_ACQUIRE) >= end) {
+        return false;
+    }
+#endif
     LWLockAcquire(SyncRepLock, LW_SHARED);
     confirmed = WalSndCtl->lsn[mode];
     /* The checkpointer wakes those who wait before it clears the flag, both under this lock. */
