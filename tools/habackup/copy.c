@@ -4,12 +4,15 @@
 #include <fcntl.h>
 #include <fts.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/postgres/datadir/pg_control.h"
 #include "agent/postgres/wal/pg_wal_end.h"
+#include "base/path.h"
 #include "base/system/small_file.h"
 #include "tools/habackup/task.h"
 
@@ -37,9 +40,8 @@ copy_file(const char *from, const char *to, off_t len, off_t size, struct err *e
         n = copy_file_range(in, NULL, out, NULL, (size_t)len, 0);
         n = n < 0 ? sendfile(out, in, NULL, (size_t)len) : n;
     }
-    const int rc = out >= 0 && n >= 0 && ftruncate(out, size) == 0 && fsync(out) == 0
-                       ? HA_OK
-                       : fail(err, in < 0 ? from : to);
+    const int rc =
+        out >= 0 && n >= 0 && ftruncate(out, size) == 0 ? HA_OK : fail(err, in < 0 ? from : to);
 
     if (in >= 0) {
         (void)close(in);
@@ -50,8 +52,8 @@ copy_file(const char *from, const char *to, off_t len, off_t size, struct err *e
     return rc;
 }
 
-int
-copy_segment(const char *from, const char *to, uint64_t lsn, uint64_t *bytes, struct err *err)
+static int
+copy_written_pages(const char *from, const char *to, uint64_t lsn, uint64_t *bytes, struct err *err)
 {
     uint8_t page[PG_WAL_PAGE_BYTES];
     const int fd = open(from, O_RDONLY | O_CLOEXEC);
@@ -75,6 +77,55 @@ copy_segment(const char *from, const char *to, uint64_t lsn, uint64_t *bytes, st
     return to == NULL ? HA_OK : copy_file(from, to, len, size, err);
 }
 
+int
+copy_segment(const char *from, const char *to, uint64_t lsn, uint64_t *bytes, struct err *err)
+{
+    const int rc = copy_written_pages(from, to, lsn, bytes, err);
+
+    return rc == HA_OK && to != NULL ? copy_sync(to, err) : rc;
+}
+
+/* Where a recovery of that data directory begins; 0 = not known. */
+static uint64_t
+read_redo_lsn(const char *pgdata)
+{
+    char label[2 * TASK_PATH_MAX];
+    struct pg_control control;
+
+    (void)PATH_FORMAT(label, "%s/backup_label", pgdata);
+    return access(label, F_OK) != 0 && pg_control_read(pgdata, &control) ? control.redo_lsn : 0;
+}
+
+/* The first position of a segment in pg_wal; 0 for any other file. */
+static uint64_t
+segment_lsn(const FTSENT *e)
+{
+    const size_t len = 24; /* eight digits each for the timeline, the upper half and the segment */
+    const uint64_t size = (uint64_t)e->fts_statp->st_size;
+
+    if (e->fts_level != 2 || strcmp(e->fts_parent->fts_name, "pg_wal") != 0 ||
+        e->fts_namelen != len || strspn(e->fts_name, "0123456789ABCDEF") != len ||
+        size < PG_WAL_SEGMENT_MIN || (size & (size - 1)) != 0) {
+        return 0;
+    }
+    const uint64_t number = strtoull(e->fts_name + 8, NULL, 16);
+
+    return (number >> 32 << 32) + (number & UINT32_MAX) * size;
+}
+
+/* An fsync() of each of thousands of files takes longer than the copy. */
+static int
+sync_file_system(const char *path, struct err *err)
+{
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const int rc = fd >= 0 && syncfs(fd) == 0 ? HA_OK : fail(err, path);
+
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    return rc;
+}
+
 /* The agent's side directories, a volume's own, and the copies of other members' tablespaces. */
 static bool
 is_left_out(const FTSENT *e)
@@ -89,16 +140,22 @@ is_left_out(const FTSENT *e)
 }
 
 static int
-copy_entry(const FTSENT *e, const char *to, uint64_t *bytes, struct err *err)
+copy_entry(const FTSENT *e, const char *to, uint64_t redo_lsn, uint64_t *bytes, struct err *err)
 {
     switch (e->fts_info) {
     case FTS_D:
         return to == NULL || mkdir(to, 0700) == 0 ? HA_OK : fail(err, to);
     case FTS_DP:
-        return to == NULL ? HA_OK : copy_sync(to, err);
+        return to == NULL || e->fts_level > 0 ? HA_OK : sync_file_system(to, err);
     case FTS_F: {
         const off_t size = e->fts_statp->st_size;
+        const uint64_t lsn = segment_lsn(e);
 
+        if (lsn != 0) {
+            return lsn + (uint64_t)size <= redo_lsn
+                       ? HA_OK
+                       : copy_written_pages(e->fts_path, to, lsn, bytes, err);
+        }
         *bytes += (uint64_t)size;
         return to == NULL ? HA_OK : copy_file(e->fts_path, to, size, size, err);
     }
@@ -118,6 +175,7 @@ copy_data(const char *from, const char *to, uint64_t *bytes, struct err *err)
     char root[TASK_PATH_MAX];
     char target[4 * TASK_PATH_MAX];
     char *const roots[] = {root, NULL};
+    const uint64_t redo_lsn = read_redo_lsn(from);
     int rc = HA_OK;
 
     (void)snprintf(root, sizeof root, "%s", from);
@@ -133,8 +191,8 @@ copy_data(const char *from, const char *to, uint64_t *bytes, struct err *err)
         }
         (void)snprintf(
             target, sizeof target, "%s%s", to == NULL ? "" : to, e->fts_path + strlen(root));
-        rc = copy_entry(e, to == NULL ? NULL : target, bytes, err);
+        rc = copy_entry(e, to == NULL ? NULL : target, redo_lsn, bytes, err);
     }
     (void)fts_close(walk);
-    return rc;
+    return rc == HA_OK && to != NULL ? copy_sync(to, err) : rc;
 }

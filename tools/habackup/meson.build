@@ -26,6 +26,7 @@ habackup = executable('habackup',
   'tablespace.c',
   'timeline.c',
   'trial.c',
+  '../../agent/postgres/datadir/pg_control.c',
   '../../agent/postgres/sql/pg_pins.c',
   include_directories: root_inc, install: true, install_dir: get_option('libdir') / 'hawser',
   dependencies: [habackup_catalog_dep, net_auth_dep, system_dep, openssl])

@@ -267,3 +267,18 @@ def commits_of_a_standby_that_ran_as_a_primary_by_hand_are_kept(run):
     wait_back(lab, standby)
     wait_case(lab, node=standby.name, timeline=1, commits=6, has_gaps=False, is_saved=True,
               archive_after="")
+
+
+@scenario
+def kept_data_have_only_the_wal_of_their_recovery(run):
+    lab = pair(run)
+    primary = lab.wait_primary()
+    primary.sql(*[*rows(1), "SELECT pg_switch_wal()"] * 4, "CHECKPOINT")
+    first = primary.sql("SELECT redo_wal_file FROM pg_control_checkpoint()")
+    old = lose(lab, *rows(3))
+    check(min(os.listdir(f"{old.pgdata}/pg_wal")) < first, "there is no older WAL to leave out")
+    old.start()
+    case = wait_case(lab, commits=3, is_saved=True)
+    directory = json.loads(hactl(lab, "diverged", "show", case["id"], "--json"))["directory"]
+    kept = os.listdir(f"{directory}/data/pg_wal")
+    check(min(kept) == first, f"recovery begins in {first}, and the copy has {kept}")
