@@ -144,7 +144,9 @@ standby_stopped(struct core *core, struct effect_list *fx)
         start(core, fx, from == NULL || unasked_bars_stream(core) ? "" : from);
         break;
     case REJOIN_REWIND:
-        rebuild_step(core, fx, rejoin_rung_next(core), from, why);
+        if (!mile_is_measuring(core)) {
+            rebuild_step(core, fx, rejoin_rung_next(core), from, why);
+        }
         break;
     case REJOIN_CLONE:
         rebuild_step(core, fx, REBUILD_COPY, from, why);

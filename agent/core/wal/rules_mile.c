@@ -17,6 +17,7 @@
 #define REPLAY_STILL_MS 1000
 #define REPLAY_CUT_MS 300 /* more than wal_retrieve_retry_interval */
 #define FAILED_PAUSE_MS 3000
+#define MEASURE_MS 10000 /* a rewind is right too, and only slower */
 
 static uint64_t
 greater(uint64_t a, uint64_t b)
@@ -69,7 +70,26 @@ is_own_history(const struct core *core)
     return rejoin_was_reset(&core->state, &core->pg) || core->durable.parted_lsn != 0;
 }
 
-/* Its server wrote the newest recorded timeline, and no process of it is left. */
+static bool
+wrote_newest_timeline(const struct core *core)
+{
+    return state_timeline_writer(&core->state) == core->durable.id &&
+           is_on_newest_timeline(core, core->pg.control_timeline);
+}
+
+/* Nobody needs that WAL any more, but its end may spare a rewind. */
+static bool
+crashed_on_older_timeline(const struct core *core)
+{
+    const struct state *s = &core->state;
+    const struct pg_facts *pg = &core->pg;
+    const struct reign_row *row = state_timeline(s, pg->control_timeline);
+
+    return !pg->is_shut_down && pg->sysid == s->sysid && pg->control_timeline < s->timeline &&
+           row != NULL && row->holder == core->durable.id && row->lineage == pg->lineage;
+}
+
+/* Its server wrote a recorded timeline, and no process of it is left. */
 static bool
 is_offer_due(const struct core *core)
 {
@@ -78,8 +98,9 @@ is_offer_due(const struct core *core)
     return core->pg.run == PG_RUN_STOPPED && core->server.op == PG_OP_NONE &&
            core->pg.data == PG_DATA_PRIMARY && core->pg.was_primary && core->mile.dead.reign == 0 &&
            core->config.mile_bytes != 0 && s->site.follows_from == 0 && !is_converting(core) &&
-           core->durable.id != 0 && state_timeline_writer(s) == core->durable.id &&
-           is_on_newest_timeline(core, core->pg.control_timeline) && !is_own_history(core);
+           core->durable.id != 0 &&
+           (wrote_newest_timeline(core) || crashed_on_older_timeline(core)) &&
+           !is_own_history(core);
 }
 
 /* As a standby the server adds nothing to its timeline, and its files stay what they are. */
@@ -105,23 +126,24 @@ offer_step(struct core *core, struct effect_list *fx)
         m->is_job_void = m->is_job_void || m->job != MILE_JOB_WRITE;
     }
     if (is_offer_due(core)) {
+        const uint32_t timeline = core->pg.control_timeline;
+        const uint64_t fork_lsn = timeline == s->timeline ? s->fork_lsn : core->pg.fork_lsn;
+
         m->dead = (struct mile_offer){.reign = s->opened_reign,
-                                      .timeline = s->timeline,
+                                      .timeline = timeline,
                                       .most_bytes = core->config.mile_bytes,
                                       .most_ms = core->config.mile_ms};
         m->offer = m->dead;
         m->measure = (struct mile_job){.kind = MILE_JOB_MEASURE,
-                                       .from_lsn = greater(core->pg.checkpoint_lsn, s->fork_lsn),
+                                       .timeline = timeline,
+                                       .from_lsn = greater(core->pg.checkpoint_lsn, fork_lsn),
                                        .to_lsn = core->pg.lsn};
     }
     if (m->offer.reign != s->opened_reign || m->offer.timeline != s->timeline) {
         m->offer = (struct mile_offer){0};
     }
-    if (m->offer.reign == 0) {
-        return;
-    }
-    m->offer.is_final = m->offer.is_final || !core_is_holder(core);
-    if (m->measure.kind != MILE_JOB_NONE && m->job == MILE_JOB_NONE) {
+    m->offer.is_final |= m->offer.reign != 0 && !core_is_holder(core);
+    if (m->dead.reign != 0 && m->measure.kind != MILE_JOB_NONE && m->job == MILE_JOB_NONE) {
         begin_job(core, fx, m->measure);
         m->measure.kind = MILE_JOB_NONE;
     }
@@ -255,6 +277,13 @@ mile_left_nothing(const struct core *core)
            dead->end_lsn != 0 && core->pg.control_timeline == dead->timeline &&
            dead->timeline < core->state.timeline && end.lineage != 0 &&
            !rejoin_has_diverged(&core->state, &end);
+}
+
+bool
+mile_is_measuring(const struct core *core)
+{
+    return core->mile.job == MILE_JOB_MEASURE &&
+           mono_sub(core->now, core->mile.job_at) < MEASURE_MS;
 }
 
 /* ---- the successor ---- */

@@ -18,6 +18,9 @@ bool mile_is_giving(const struct core *core);
 /* The stopped data are the dead primary's, and all their WAL is part of the cluster's history. */
 bool mile_left_nothing(const struct core *core);
 
+/* That will be known in a moment. */
+bool mile_is_measuring(const struct core *core);
+
 /* A piece is being written: the standby is neither promoted nor told to follow. */
 bool mile_is_writing(const struct core *core);
 

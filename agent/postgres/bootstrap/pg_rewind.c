@@ -32,7 +32,9 @@
 
 #define CHECKPOINT_WAIT_MS 60000
 #define CHECKPOINT_PAUSE_MS 200
-#define KEEP_ALL_WAL "--wal_keep_size=2097151MB" /* the most that a 32-bit server takes */
+#define KEEP_ALL_WAL "--wal_keep_size=2097151MB"       /* the most that a 32-bit server takes */
+#define SYNC_ONCE "--recovery_init_sync_method=syncfs" /* pg_rewind syncs each file afterwards */
+#define SYNCFS_SINCE 14                                /* major version */
 
 static const char CHECKPOINT_SQL[] =
     "SELECT timeline_id, pg_catalog.concat('x', pg_catalog.left("
@@ -97,6 +99,7 @@ recover_from_crash(struct pg_job *job)
                                 pg->conf_files.config_option,
                                 pg->conf_files.data_option,
                                 KEEP_ALL_WAL,
+                                pg->facts.version >= SYNCFS_SINCE ? SYNC_ONCE : "--fsync=on",
                                 "template1",
                                 NULL};
 

@@ -97,6 +97,36 @@ assert_nothing_lost(uint64_t end)
     assert_int_equal(reign_left_bytes(newest()), 0);
 }
 
+static void
+a_primary_that_returns_later_is_rewound_only_with_wal_beyond_the_fork(void **unused)
+{
+    (void)unused;
+    for (unsigned has_more = 0; has_more < 2; has_more++) {
+        bool was_rewound = false;
+
+        begin(3, PLENTY, PLENTY);
+        cut_streams(has_more);
+        lab.nodes[0].pg.sync.is_closed = true;
+        lab_run(&lab, 2000);
+        lab_power_off(&lab, 0);
+        cut_streams(false);
+        (void)run_until_primary();
+        lab.nodes[0].mile.hangs = true; /* so this run only learns of the new timeline */
+        lab_power_on(&lab, 0);
+        lab_run(&lab, 5000);
+        assert_int_equal(lab.nodes[0].pg.data, PG_DATA_PRIMARY);
+        lab_power_off(&lab, 0);
+        lab.nodes[0].mile.hangs = false;
+        lab_power_on(&lab, 0);
+        for (unsigned ms = 0; !lab.nodes[0].pg.is_streaming; ms += 10) {
+            assert_in_range(ms, 0, 60000);
+            lab_run(&lab, 10);
+            was_rewound |= lab.nodes[0].pg.op == PG_OP_REWIND;
+        }
+        assert_int_equal(was_rewound, has_more);
+    }
+}
+
 static int
 tear_down(void **unused)
 {
@@ -406,6 +436,7 @@ main(void)
         TEST(an_agent_whose_stop_was_not_clean_stays_for_the_mile),
         TEST(a_standby_that_missed_the_end_of_a_clean_stop_gets_it),
         TEST(a_witness_gets_no_wal),
+        TEST(a_primary_that_returns_later_is_rewound_only_with_wal_beyond_the_fork),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
