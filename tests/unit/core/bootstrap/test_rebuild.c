@@ -19,6 +19,8 @@
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/rules_postgres.h"
 #include "agent/core/standby/rules_standby.h"
+#include "base/level.h"
+#include "store/state/rebuilds.h"
 #include "tests/unit/core/three_members.h"
 
 enum { SELF, HOLDER, REPLICA, N };
@@ -460,6 +462,29 @@ a_lasting_obstacle_is_tried_less_often_until_a_try_succeeds(void **unused)
     assert_int_equal(pause_after(PG_OP_REWIND, HA_EREFUSED, 1), 5000);
 }
 
+static void
+only_a_rewind_that_commits_wait_for_runs_beside_a_copy(void **unused)
+{
+    struct state *s = &core.state;
+
+    (void)set_up(unused);
+    s->members[REPLICA].rebuild = 3;
+    s->members[REPLICA].rebuild_rung = REBUILD_COPY;
+    s->level = LEVEL_URGENT_REWIND;
+    s->declaration.sync = SYNC_ON;
+    assert_false(state_may_rebuild(s, SELF + 1, REBUILD_REWIND));
+    s->declaration.sync = SYNC_QUORUM;
+    s->declaration.sync_count = 1;
+    assert_true(state_may_rebuild(s, SELF + 1, REBUILD_REWIND));
+    assert_false(state_may_rebuild(s, SELF + 1, REBUILD_COPY));
+    s->level--;
+    assert_false(state_may_rebuild(s, SELF + 1, REBUILD_REWIND));
+    s->level++;
+    on_record(REBUILD_REWIND);
+    assert_false(state_may_rebuild(s, SELF + 1, REBUILD_COPY));
+    assert_true(state_may_rebuild(s, REPLICA + 1, REBUILD_COPY));
+}
+
 int
 main(void)
 {
@@ -485,6 +510,7 @@ main(void)
         cmocka_unit_test_setup(one_that_is_heard_of_and_unfit_is_not_waited_for, set_up),
         cmocka_unit_test_setup(a_synchronous_standby_copies_the_holder_only, set_up),
         cmocka_unit_test_setup(one_whose_log_is_behind_copies_the_holder, set_up),
+        cmocka_unit_test(only_a_rewind_that_commits_wait_for_runs_beside_a_copy),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
