@@ -13,6 +13,7 @@
 #include "agent/core/membership/rules_declare.h"
 #include "agent/core/replication/rules_slots.h"
 #include "agent/core/standby/cascade.h"
+#include "agent/core/upgrade/upgrade_room.h"
 #include "agent/core/view/damage.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/promise.h"
@@ -229,6 +230,7 @@ fill_rest(struct core *core, struct status *st)
     (void)text_copy(st->version, sizeof st->version, HAWSER_VERSION);
     st->declared = declare_digest(core);
     st->is_fresh_by_env = core->config.is_fresh_by_env;
+    st->keeps_old_major = upgrade_room_keeps_old(core);
     st->backup_sum = core->config.backup_sum;
     cascade_say(core, st);
     st->readers_lsn = slots_of_readers_lsn(core);

@@ -6,6 +6,7 @@
 #include "base/level.h"
 #include "store/commands/apply_history.h"
 #include "store/document/document.h"
+#include "store/state/sync.h"
 #include "store/state/upgrade.h"
 
 static bool
@@ -28,6 +29,7 @@ begin(struct state *s, const struct command *c)
     u->reign = step->reign;
     u->sysid = 0;
     u->plan = step->plan;
+    u->plan.allows_one_copy &= s->level >= LEVEL_SUSPENSION;
     u->phase = UPGRADE_BEGUN;
     memset(u->why, 0, sizeof u->why);
     return true;
@@ -81,6 +83,7 @@ switch_systems(struct state *s)
     s->sync_count = 0;
     s->sync_lost = 0;
     s->sync_epoch++;
+    s->is_sync_suspended |= u->plan.allows_one_copy && sync_needs_standby(s);
     for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
         s->members[i].rebuild = 0;
         s->members[i].rebuild_rung = REBUILD_NONE;

@@ -202,6 +202,9 @@ upgrade_fields(struct codec io, struct command *c)
     upgrade_plan_fields(io, &c->upgrade.plan);
     codec_u8(io, &c->upgrade.step);
     codec_text(io, c->upgrade.why, sizeof c->upgrade.why);
+    if (c->level >= LEVEL_SUSPENSION) {
+        codec_bool(io, &c->upgrade.plan.allows_one_copy);
+    }
 }
 
 static void

@@ -244,6 +244,7 @@ later_level_fields(struct codec io,
     }
     if (s->level >= LEVEL_SUSPENSION) {
         codec_bool(io, &s->is_sync_suspended);
+        codec_bool(io, &s->upgrade.plan.allows_one_copy);
     }
     if (s->level >= LEVEL_PENDING) {
         codec_bool(io, &s->consent.is_pending);

@@ -101,6 +101,16 @@ sync_mode_in_force(const struct state *state)
     return sync_is_suspended(state) ? (uint8_t)SYNC_ON : state->declaration.sync;
 }
 
+const char *
+sync_suspended_by(const struct state *state)
+{
+    const struct upgrade_record *u = &state->upgrade;
+
+    return u->keeps_old && u->plan.allows_one_copy && u->reign == state->reign
+               ? "a major upgrade"
+               : "a forced recovery";
+}
+
 bool
 sync_needs_standby(const struct state *state)
 {

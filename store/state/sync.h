@@ -52,11 +52,14 @@ uint32_t sync_count_safe(const struct state *state);
 uint32_t sync_count_wanted(const struct state *state);
 
 /*
- * A forced recovery is the consent to go on with one copy. So it suspends `quorum` and `strict`,
+ * A forced recovery, or an upgrade with --one-copy, is the consent to go on with one copy. So it suspends `quorum` and `strict`,
  * which act as `on` until a standby is on record. The declaration keeps the owner's mode.
  */
 bool sync_is_suspended(const struct state *state);
 uint8_t sync_mode_in_force(const struct state *state);
+
+/* For people: what has suspended the mode. */
+const char *sync_suspended_by(const struct state *state);
 
 /* Whether that mode lets no commit be acknowledged without a standby. */
 bool sync_needs_standby(const struct state *state);

@@ -36,6 +36,9 @@ struct upgrade_plan {
     uint8_t to;
     uint8_t goal; /* enum upgrade_goal */
     uint8_t mode; /* enum upgrade_mode */
+    /* Level 9. The consent to commits without a standby until the first one is copied, and to the
+     * removal of old data where a copy needs their room. */
+    bool allows_one_copy;
 };
 
 struct upgrade_record {

@@ -292,9 +292,10 @@ find_unprotected_commits(const struct finder *f)
     if (phase == SYNC_PHASE_ALONE && sync_is_suspended(s)) {
         finding_advise(finding_add(f,
                                    m->address,
-                                   "HA_SYNC=%s is suspended since a forced recovery: new commits "
+                                   "HA_SYNC=%s is suspended since %s: new commits "
                                    "are only on %s",
                                    sync_mode_text(s->declaration.sync),
+                                   sync_suspended_by(s),
                                    m->name),
                        "Add a standby; the mode returns by itself when that has caught up.",
                        NULL);

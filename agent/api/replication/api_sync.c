@@ -187,10 +187,13 @@ put_guarantee(json_t *o, const struct picture *p)
         members_text(s, members, sizeof members);
         say_synchronous(p, members, text, sizeof text);
     } else if (sync_is_suspended(s)) {
-        say_asynchronous(p,
-                         "ASYNCHRONOUS, because a forced recovery has suspended HA_SYNC: ",
-                         text,
-                         sizeof text);
+        char why[80];
+
+        (void)snprintf(why,
+                       sizeof why,
+                       "ASYNCHRONOUS, because %s has suspended HA_SYNC: ",
+                       sync_suspended_by(s));
+        say_asynchronous(p, why, text, sizeof text);
     } else if (phase == SYNC_PHASE_ALONE) {
         say_asynchronous(
             p, "ASYNCHRONOUS although HA_SYNC=on, because no standby is left: ", text, sizeof text);

@@ -97,10 +97,13 @@ api_upgrade_parse(const json_t *body, struct event *out, struct api_answer *refu
 {
     struct upgrade_command *c = &out->request.upgrade;
     const json_t *force = json_object_get(body, "force");
+    const json_t *one_copy = json_object_get(body, "one_copy");
     const size_t n = json_object_size(body);
 
-    if (is_text(body, "step", "begin") && n == 4 && parse_plan(body, &c->plan)) {
+    if (is_text(body, "step", "begin") && n == (json_is_boolean(one_copy) ? 5U : 4U) &&
+        parse_plan(body, &c->plan)) {
         c->step = UPGRADE_STEP_BEGIN;
+        c->plan.allows_one_copy = json_is_true(one_copy);
     } else if (is_text(body, "step", "switch") && n == 1) {
         c->step = UPGRADE_STEP_SWITCH;
     } else if (is_text(body, "step", "undo") && n == 1) {

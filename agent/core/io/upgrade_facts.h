@@ -4,6 +4,7 @@
 #ifndef HA_CORE_UPGRADE_FACTS_H
 #define HA_CORE_UPGRADE_FACTS_H
 
+#include "store/state/state.h"
 #include "store/state/upgrade_record.h"
 
 /* One at a time. Each can be cut short at any moment: the stage on disk says what is left to do. */
@@ -39,9 +40,17 @@ struct upgrade_disk {
     uint8_t data_major;  /* of the data directory; 0 = it is empty */
 };
 
+/* What the check needs to know of the standbys' copies. */
+struct upgrade_price {
+    char fullest[HA_NAME_MAX]; /* the standby with the least room; "" = none has to be checked */
+    uint64_t free_bytes;       /* of that standby */
+    uint32_t n_awaited;        /* clients wait for so many copies */
+};
+
 struct upgrade_order {
     uint64_t number;
     struct upgrade_plan plan;
+    struct upgrade_price price;
     uint8_t job; /* enum upgrade_job */
 };
 

@@ -12,6 +12,7 @@
 #include "agent/core/replication/candidate.h"
 #include "agent/core/replication/rules_sync.h"
 #include "agent/core/switchover/rules_restart.h"
+#include "agent/core/upgrade/upgrade_room.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/proposer.h"
 #include "agent/core/view/server.h"
@@ -85,7 +86,10 @@ run(struct core *core, struct effect_list *fx, uint8_t job, uint64_t number)
         core->upgrade.job_number = number;
         core->upgrade.is_canceled = false;
         effect_push(fx, EFFECT_UPGRADE)->upgrade =
-            (struct upgrade_order){.job = job, .number = number, .plan = core->state.upgrade.plan};
+            (struct upgrade_order){.job = job,
+                                   .number = number,
+                                   .plan = core->state.upgrade.plan,
+                                   .price = upgrade_room_price(core)};
     }
     if (is_alone) {
         explain_job(core, fx, job);
@@ -327,7 +331,9 @@ tidy_up(struct core *core, struct effect_list *fx)
         propose(core, fx, UPGRADE_STEP_TENDED, r->done_number);
     } else if (r->needs_tending && serves(core) && !core->sync.is_closed) {
         (void)run(core, fx, JOB_TEND, r->done_number);
-    } else if (old != 0 && (old < r->done_number || (old == r->done_number && !r->keeps_old))) {
+    } else if (old != 0 &&
+               (old < r->done_number ||
+                (old == r->done_number && (!r->keeps_old || upgrade_room_needs_old(core))))) {
         (void)run(core, fx, JOB_REMOVE_OLD, old);
     }
 }
@@ -406,6 +412,12 @@ refuse_begin(const struct core *core, const struct upgrade_plan *plan, struct er
         return reason_refuse(err,
                              REASON_NOT_PRIMARY,
                              "this member is not the primary, or does not accept writes now");
+    }
+    if (plan->allows_one_copy && core->state.level < LEVEL_SUSPENSION) {
+        return reason_refuse(
+            err,
+            REASON_LEVEL_TOO_LOW,
+            "--one-copy needs level 9: update all members, then hactl level release");
     }
     if (plan->to <= core->pg.version) {
         return reason_refuse(err,

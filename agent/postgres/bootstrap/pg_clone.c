@@ -32,6 +32,7 @@
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_sql.h"
 #include "agent/postgres/sql/pg_text.h"
+#include "agent/postgres/upgrade/upgrade_dirs.h"
 
 #define TABLESPACES_MAX 32
 #define OPTIONS_MAX (10 + 2 * TABLESPACES_MAX)
@@ -287,6 +288,24 @@ take_sizes(const struct postgres *pg,
     return answer->rc == HA_OK && answer->n_rows > 0;
 }
 
+/* An empty member otherwise tries its luck. This one has data whose removal would help. */
+static int
+check_room_after_upgrade(struct pg_job *job, const struct pg_room *need)
+{
+    const struct pg_room_disk *disk = pg_room_lacks(need);
+    struct pg_side_paths paths;
+
+    upgrade_dirs_paths(job->pg, &paths);
+    if (disk == NULL || !pg_side_is_empty(job->pg->config.pgdata) ||
+        pg_side_is_empty(paths.old_data)) {
+        return HA_OK;
+    }
+    return err_set(&job->err,
+                   HA_ENOSPC,
+                   "free %llu MB, or type: hactl upgrade --finish --force",
+                   (unsigned long long)(pg_room_missing(disk) >> 20) + 1);
+}
+
 /* `needs_data` as for pg_swap_make_room(). */
 static int
 make_room(struct pg_job *job, const struct clone *clone, bool *needs_data)
@@ -296,7 +315,8 @@ make_room(struct pg_job *job, const struct clone *clone, bool *needs_data)
     REQUIRE(clone->source.is_diverged_kept, "diverged commits are kept before data make room");
     TRY(pg_job_ask(job, SIZES, SIZES_MS));
     if (take_sizes(job->pg, clone, &job->answer, &need)) {
-        return pg_swap_make_room(job, &need, needs_data);
+        TRY(pg_swap_make_room(job, &need, needs_data));
+        return check_room_after_upgrade(job, &need);
     }
     pg_log(job->pg,
            LOG_LEVEL_WARN,

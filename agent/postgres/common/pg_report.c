@@ -147,6 +147,15 @@ pg_report_progress(struct postgres *pg, uint64_t done_bytes, uint64_t total_byte
 }
 
 void
+pg_report_data_disk(struct postgres *pg, uint64_t free_bytes)
+{
+    if (pg->facts.data_disk_free != free_bytes) {
+        pg->facts.data_disk_free = free_bytes;
+        pg_report_tell(pg);
+    }
+}
+
+void
 pg_report_work(struct postgres *pg, uint64_t work, uint64_t checkpoint_work)
 {
     if (pg->facts.work != work || pg->facts.checkpoint_work != checkpoint_work) {

@@ -44,6 +44,7 @@ void pg_report_data(struct postgres *pg, enum pg_data data);
 void pg_report_has_old(struct postgres *pg, bool has_old);
 void
 pg_report_progress(struct postgres *pg, uint64_t done_bytes, uint64_t total_bytes, uint64_t rate);
+void pg_report_data_disk(struct postgres *pg, uint64_t free_bytes);
 void pg_report_work(struct postgres *pg, uint64_t work, uint64_t checkpoint_work);
 void pg_report_misses_wal(struct postgres *pg);
 void pg_report_stream_refusal(struct postgres *pg, const char *reason);

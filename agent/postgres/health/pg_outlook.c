@@ -128,6 +128,9 @@ disks_run(struct postgres *pg)
 static void
 disks_done(struct postgres *pg)
 {
+    const struct pg_disks_job *job = &pg->outlook->job;
+
+    pg_report_data_disk(pg, job->n > 1 && !job->rooms[0].has_wal ? job->rooms[0].free_bytes : 0);
     take_disks(pg->outlook);
     report(pg);
     ask_server(pg);

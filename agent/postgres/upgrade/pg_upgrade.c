@@ -146,20 +146,25 @@ run_program(struct pg_job *job, const struct step *step)
             &job->err, HA_ENOTFOUND, "the program upgrade-job is not installed with haagent");
     }
     upgrade_dirs_paths(pg, &p);
-    const char *const argv[] = {"/bin/sh",
-                                c->upgrade_program,
-                                is_check ? "check" : word,
-                                pg->paths.bin_dir,
-                                pg_job_format(job, "/usr/lib/postgresql/%u/bin", order->plan.to),
-                                c->pgdata,
-                                order->job == JOB_REMOVE_OLD ? p.old_data : p.fresh_data,
-                                upgrade_mode_text(order->plan.mode),
-                                c->superuser,
-                                c->run_dir,
-                                pg_job_format(job, "%u", c->port),
-                                step->libraries,
-                                pg->conf_files.config_option,
-                                NULL};
+    const char *const argv[] = {
+        "/bin/sh",
+        c->upgrade_program,
+        is_check ? "check" : word,
+        pg->paths.bin_dir,
+        pg_job_format(job, "/usr/lib/postgresql/%u/bin", order->plan.to),
+        c->pgdata,
+        order->job == JOB_REMOVE_OLD ? p.old_data : p.fresh_data,
+        upgrade_mode_text(order->plan.mode),
+        c->superuser,
+        c->run_dir,
+        pg_job_format(job, "%u", c->port),
+        step->libraries,
+        pg->conf_files.config_option,
+        order->price.fullest,
+        pg_job_format(job, "%llu", (unsigned long long)(order->price.free_bytes >> 20)),
+        pg_job_format(job, "%u", order->price.n_awaited),
+        pg_job_format(job, "%llu", (unsigned long long)(c->variables.clone_rate >> 10)),
+        NULL};
 
     TRY(pg_job_run(job,
                    &(struct pg_program){.argv = argv, .env = PG_ENV_SERVER, .on_line = on_line}));

@@ -191,3 +191,29 @@ def from_15_to_18(run):
     sums = up.checksums(lab.primary())
     upgrade(lab, 18)
     up.wait_whole(lab, 18, sums).sql("CREATE TABLE afterwards ()")
+
+
+@scenario
+def full_standbys_are_upgraded_only_with_consent(run):
+    lab = up.make(f"{run.dir}/c0", failover="auto", env={"HA_SYNC": "quorum"})
+    run.labs.append(lab)
+    lab.up()
+    for n in lab.nodes[1:]:
+        n.power_on()
+        n.exec("mount", "-t", "tmpfs", "-o", "size=600m,mode=755", "tmpfs", f"{n.dir}/data")
+    lab.start()
+    primary = clusters.wait_settled(lab)
+    says(upgrade(lab, NEW, "--check"), "no client can log in until", "has passed its check")
+    primary.sql("CREATE TABLE filler WITH (fillfactor = 10) AS"
+                " SELECT repeat('x', 420) FROM generate_series(1, 32000)", "CHECKPOINT", seconds=120)
+    wait_for("the standbys to fill up", lambda: sum(
+        m["disk_free"] < 320 << 20 for m in primary.status()["members"]) == 2, 120)
+
+    says(upgrade(lab, NEW, status=1), "no room on", "--one-copy")
+    check(primary.major() == OLD, "the old version does not serve")
+    upgrade(lab, NEW, "--one-copy")
+    check("ASYNCHRONOUS" in primary.log_text().rsplit("ev=upgrade ", 1)[1].upper(),
+          "commits have waited for a copy")
+    for n in lab.nodes:
+        check(n.major() == NEW and n.sql("SELECT count(*) FROM filler") == "32000", n.name)
+    wait_for("HA_SYNC to return", lambda: "is_suspended" not in primary.status()["sync"])

@@ -59,7 +59,8 @@ upgrade_begin_job(struct sim_node *n, const struct upgrade_order *order)
     if (STAGES[order->job] >= STAGE_CONVERTING && n->pg.run != PG_RUN_STOPPED) {
         sim_violation(n->sim, n, "INV-12: changes the data of a server that runs");
     }
-    if (order->job == JOB_REMOVE_OLD && n->core.state.upgrade.keeps_old) {
+    if (order->job == JOB_REMOVE_OLD && n->core.state.upgrade.keeps_old &&
+        !(order->plan.allows_one_copy && n->fits_one_copy)) {
         sim_violation(n->sim, n, "removes the old data unasked");
     }
     if (order->job == JOB_DISCARD && u->disk.stage == STAGE_CONVERTED) {

@@ -60,6 +60,7 @@ struct upgrade_options {
     const char *mode;
     bool is_check;
     bool is_hold;
+    bool allows_one_copy;
     bool is_undo;
     bool is_finish;
 };

@@ -270,6 +270,7 @@ static const struct option_row ROWS[] = {
     {"check", 0, NULL, SOME, IN(upgrade.is_check), "run all checks while the primary runs, and change nothing"},
     {"hold", 0, NULL, SOME, IN(upgrade.is_hold), "stop after pg_upgrade, while the way back is still open"},
     {"mode", 0, "link|clone|copy", SOME, IN(upgrade.mode), "how pg_upgrade gets the files (default: link, without a standby copy)"},
+    {"one-copy", 0, NULL, SOME, IN(upgrade.allows_one_copy), "commit without a standby until one is copied; full standbys remove their old data"},
     {"undo", 0, NULL, SOME, IN(upgrade.is_undo), "go back to the old version, unless the new one may have acknowledged a write"},
     {"finish", 0, NULL, SOME, IN(upgrade.is_finish), "remove the old data on all members"},
 

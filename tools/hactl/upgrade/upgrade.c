@@ -150,9 +150,13 @@ begin(struct upgrade *u, const json_t *picture)
     if (!o->is_forced && !are_standbys_ready(u, picture)) {
         return EXIT_REFUSED;
     }
-    if (strcmp(sync, "strict") == 0 || strcmp(sync, "quorum") == 0) {
+    if (o->upgrade.allows_one_copy) {
+        (void)fputs(
+            "note: until a standby is copied, new commits are lost with the primary's disk\n",
+            progress(u));
+    } else if (strcmp(sync, "strict") == 0 || strcmp(sync, "quorum") == 0) {
         (void)fprintf(progress(u),
-                      "note: with HA_SYNC=%s writes wait until enough standbys are copied again\n",
+                      "note: with HA_SYNC=%s clients wait until enough standbys are copied again\n",
                       sync);
     }
     if (!o->upgrade.is_check &&
@@ -161,17 +165,13 @@ begin(struct upgrade *u, const json_t *picture)
         return EXIT_NO;
     }
     u->number = picture_int(picture, "upgrade.number") + 1;
-    return post(u,
-                &u->holder,
-                json_pack("{s:s,s:I,s:s,s:s}",
-                          "step",
-                          "begin",
-                          "to",
-                          (json_int_t)u->to,
-                          "goal",
-                          goal,
-                          "mode",
-                          mode));
+    json_t *body = json_pack(
+        "{s:s,s:I,s:s,s:s}", "step", "begin", "to", (json_int_t)u->to, "goal", goal, "mode", mode);
+
+    if (o->upgrade.allows_one_copy) { /* older agents refuse the key */
+        (void)json_object_set_new(body, "one_copy", json_true());
+    }
+    return post(u, &u->holder, body);
 }
 
 /* ---- following it ---- */
@@ -343,7 +343,7 @@ read_options(struct upgrade *u, const struct options *o)
         return "--mode: allowed: link, clone or copy";
     }
     if (o->n_words == 0) {
-        return asked->is_check || asked->is_hold || asked->mode != NULL
+        return asked->is_check || asked->is_hold || asked->allows_one_copy || asked->mode != NULL
                    ? "name the new major version, as in hactl upgrade 17"
                    : NULL;
     }

@@ -351,6 +351,59 @@ the_log_takes_the_switch_or_the_way_back_and_never_both(void **unused)
     assert_non_null(state_succession_fault(&s, &held, 1));
 }
 
+static void
+ask_for_one_copy(void)
+{
+    struct event e = {.type = EVENT_REQUEST, .request = {.token = 1, .type = REQUEST_UPGRADE}};
+
+    e.request.upgrade.plan =
+        (struct upgrade_plan){.to = 17, .mode = UPGRADE_LINK, .allows_one_copy = true};
+    agent_give(&lab.nodes[0], &e);
+}
+
+static void
+commits_go_on_without_a_standby_only_with_consent(void **unused)
+{
+    (void)unused;
+    for (unsigned has_consent = 0; has_consent < 2; has_consent++) {
+        found(3, FAILOVER_AUTO, SYNC_QUORUM);
+        lab.nodes[1].ails[AIL_COPIES_FAIL] = lab.nodes[2].ails[AIL_COPIES_FAIL] = true;
+        if (has_consent) {
+            ask_for_one_copy();
+        } else {
+            ask(0, UPGRADE_STEP_BEGIN, UPGRADE_GOAL_ALL);
+        }
+        run(15000);
+        const uint64_t n_acks = lab.sim->n_acks;
+
+        run(5000);
+        assert_int_equal(lab.sim->n_acks > n_acks, has_consent);
+        lab.nodes[1].ails[AIL_COPIES_FAIL] = lab.nodes[2].ails[AIL_COPIES_FAIL] = false;
+        assert_int_equal(settle(), 17);
+        run(5000);
+        assert_false(state_at(0)->is_sync_suspended);
+    }
+}
+
+static void
+full_standbys_make_room_one_after_the_other(void **unused)
+{
+    (void)unused;
+    found(3, FAILOVER_AUTO, SYNC_QUORUM);
+    lab.nodes[1].fits_one_copy = lab.nodes[2].fits_one_copy = true;
+    ask_for_one_copy();
+    for (unsigned ms = 0; ms < 60000; ms += STEP_MS) {
+        unsigned n_with_data = 0;
+
+        run(STEP_MS);
+        for (const struct sim_node *n = lab.nodes + 1; n < lab.nodes + 3; n++) {
+            n_with_data += n->pg.data != PG_DATA_EMPTY || n->upgrade.disk.old_number != 0;
+        }
+        assert_int_not_equal(n_with_data, 0);
+    }
+    assert_int_equal(settle(), 17);
+}
+
 int
 main(void)
 {
@@ -361,6 +414,8 @@ main(void)
         cmocka_unit_test(what_cannot_go_on_says_so),
         cmocka_unit_test(a_holder_that_remembers_nothing_of_it_asks_the_log),
         cmocka_unit_test(each_mishap_at_each_step_leaves_one_cluster_whole),
+        cmocka_unit_test(commits_go_on_without_a_standby_only_with_consent),
+        cmocka_unit_test(full_standbys_make_room_one_after_the_other),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
