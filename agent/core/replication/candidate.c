@@ -18,8 +18,9 @@
 
 #define SILENT_MS 10000
 #define BACKLOG_BYTES (UINT64_C(64) << 20) /* about a second of replay, or more */
-#define PLANNED_BYTES (UINT64_C(16) << 20)
-#define LONG_MS 60000 /* a machine that is started again is back by then */
+#define PLANNED_BACKLOG_BYTES (UINT64_C(1) << 20)
+#define PLANNED_LAG_BYTES (UINT64_C(16) << 20) /* more, because two statuses differ in age */
+#define LONG_MS 60000                          /* a machine that is started again is back by then */
 
 static const char OTHER_TIMELINE[] = "it has not reached the newest timeline";
 
@@ -201,7 +202,8 @@ lags(const struct candidate *holder, const struct candidate *c, bool is_planned)
 {
     const struct pg_facts *pg = &c->status->pg;
 
-    return is_planned ? holder->status->pg.lsn > pg->replay_lsn + PLANNED_BYTES
+    return is_planned ? holder->status->pg.lsn > pg->replay_lsn + PLANNED_LAG_BYTES ||
+                            pg->lsn > pg->replay_lsn + PLANNED_BACKLOG_BYTES
                       : candidate_backlog(pg) != 0;
 }
 

@@ -465,7 +465,9 @@ a_stop_waits_for_the_standby_that_the_successor_will_need(void **state)
     lab.nodes[2].pg.unreplayed = LAG_BYTES;
     lab_run(&lab, 3000);
     stop_in_turn(0);
-    lab_run(&lab, 40000);
+    lab_run(&lab, 30000);
+    lab.nodes[2].pg.unreplayed = LAG_BYTES / 4;
+    lab_run(&lab, 10000);
     assert_int_equal(lab_primary(&lab), 0);
     lab.nodes[2].pg.unreplayed = 0;
     lab_run(&lab, 5000);
