@@ -142,7 +142,7 @@ sample(enum command_type type)
         fill(c.document.who, sizeof c.document.who, 'w');
         fill(c.document.note, sizeof c.document.note, 'n');
     } else if (type == COMMAND_UPGRADE) {
-        c.upgrade = (struct upgrade_command){48, 49, 50, {51, 52, 53, 54}, 55, ""};
+        c.upgrade = (struct upgrade_command){48, 49, 50, {51, 52, 53, 54, false}, 55, ""};
         fill(c.upgrade.why, sizeof c.upgrade.why, 'y');
     } else if (type == COMMAND_PINS) {
         c.pins = (struct pins){43, 44, 45, 46, 47, PIN_BIT(PIN_COUNT) - 1};
