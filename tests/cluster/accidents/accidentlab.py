@@ -158,7 +158,7 @@ class Site:
             return
         with open(f"{self.disk(node)}/others", "ab") as f:
             size = f.tell() + usage.free - (mb << 20)
-            os.posix_fallocate(f.fileno(), 0, size)
+            os.posix_fallocate(f.fileno(), f.tell(), max(size - f.tell(), 1))
             f.truncate(size)
 
     def wait_replayed(self, but=()):
@@ -272,7 +272,7 @@ def fault_on_plain(run, function, **more):
 
 
 def situation(function=None, has_plain=True, **more):
-    """A long scenario of a function of a Site. The cluster must pass even where one server fails."""
+    """A long scenario of a function of a Site. The cluster must pass even if one server fails."""
     if function is None:
         return functools.partial(situation, has_plain=has_plain, **more)
 
