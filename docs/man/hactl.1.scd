@@ -630,6 +630,9 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 	*--mode* link|clone|copy
 		how pg\_upgrade gets the files (default: link, without a standby copy)
 
+	*--one-copy*
+		commit without a standby until one is copied; full standbys remove their old data
+
 	*--undo*
 		go back to the old version, unless the new one may have acknowledged a write
 
