@@ -371,6 +371,14 @@ on_persisted(struct core *core, struct effect_list *fx, int rc)
 }
 
 static void
+on_wal_job(struct core *core, struct effect_list *fx, const struct mile_result *result)
+{
+    stored_on_result(core, result);
+    torn_on_result(core, result);
+    mile_on_result(core, fx, result);
+}
+
+static void
 take_event(struct core *core, const struct event *event, struct effect_list *fx)
 {
     switch ((enum event_type)event->type) {
@@ -432,9 +440,7 @@ take_event(struct core *core, const struct event *event, struct effect_list *fx)
         lease_on_death(core, fx, &event->death);
         break;
     case EVENT_MILE:
-        stored_on_result(core, &event->mile);
-        torn_on_result(core, &event->mile);
-        mile_on_result(core, fx, &event->mile);
+        on_wal_job(core, fx, &event->mile);
         break;
     case EVENT_HOST_PROBED:
         short_lease_on_probe(core, event->acknowledged_ago_ms);

@@ -47,6 +47,7 @@
 #include "agent/postgres/process/pg_work.h"
 #include "agent/postgres/replication/pg_lean.h"
 #include "agent/postgres/replication/pg_logical.h"
+#include "agent/postgres/replication/pg_mile.h"
 #include "agent/postgres/replication/pg_prewarm.h"
 #include "agent/postgres/replication/pg_slots.h"
 #include "agent/postgres/replication/pg_sync.h"
@@ -67,7 +68,6 @@
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/site/pg_site.h"
 #include "agent/postgres/upgrade/pg_upgrade.h"
-#include "agent/postgres/wal/pg_mile.h"
 #include "base/memory.h"
 
 /* --- operations that are jobs --- */

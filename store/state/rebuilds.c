@@ -27,7 +27,7 @@ state_may_rebuild(const struct state *state, uint64_t id, uint8_t rung)
     }
     const bool is_beside_copy = state->level >= LEVEL_URGENT_REWIND && n_copying != 0;
 
-    /* Its data count for nothing since then. But a rewind that has failed may have left them whole. */
+    /* Its data count for nothing since then. But a failed rewind may have left them whole. */
     if (self != NULL && self->rebuild != 0 && self->rebuild_rung != REBUILD_CLEAR &&
         !(is_beside_copy && self->rebuild_rung == REBUILD_REWIND && rung == REBUILD_COPY)) {
         return true;

@@ -52,8 +52,8 @@ uint32_t sync_count_safe(const struct state *state);
 uint32_t sync_count_wanted(const struct state *state);
 
 /*
- * A forced recovery, or an upgrade with --one-copy, is the consent to go on with one copy. So it suspends `quorum` and `strict`,
- * which act as `on` until a standby is on record. The declaration keeps the owner's mode.
+ * A forced recovery and `upgrade --one-copy` are consents to one copy. So `quorum` and `strict`
+ * act as `on` until a standby is on record. The declaration keeps the owner's mode.
  */
 bool sync_is_suspended(const struct state *state);
 uint8_t sync_mode_in_force(const struct state *state);

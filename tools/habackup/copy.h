@@ -16,7 +16,8 @@
 int copy_segment(const char *from, const char *to, uint64_t lsn, uint64_t *bytes, struct err *err)
     HA_MUST_CHECK;
 
-/* What links lead to, such as tablespaces and pg_wal, becomes part of the copy. WAL that no recovery would read does not. */
+/* What links lead to, such as tablespaces and pg_wal, becomes part of the copy. WAL that no
+ * recovery would read does not. */
 int copy_data(const char *from, const char *to, uint64_t *bytes, struct err *err) HA_MUST_CHECK;
 
 /* A file or a directory. */

@@ -25,6 +25,7 @@
 #include "agent/postgres/datadir/pg_swap.h"
 #include "agent/postgres/datadir/pg_swap_old.h"
 #include "agent/postgres/datadir/pg_tblspc.h"
+#include "agent/postgres/datadir/upgrade_dirs.h"
 #include "agent/postgres/health/pg_damage.h"
 #include "agent/postgres/health/pg_scrub.h"
 #include "agent/postgres/process/pg_job.h"
@@ -32,7 +33,6 @@
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_sql.h"
 #include "agent/postgres/sql/pg_text.h"
-#include "agent/postgres/upgrade/upgrade_dirs.h"
 
 #define TABLESPACES_MAX 32
 #define OPTIONS_MAX (10 + 2 * TABLESPACES_MAX)

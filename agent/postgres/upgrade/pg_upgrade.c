@@ -5,10 +5,10 @@
 
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/datadir/pg_data.h"
+#include "agent/postgres/datadir/upgrade_dirs.h"
 #include "agent/postgres/process/pg_job.h"
 #include "agent/postgres/settings/pg_adopt.h"
 #include "agent/postgres/sql/pg_text.h"
-#include "agent/postgres/upgrade/upgrade_dirs.h"
 #include "base/require.h"
 #include "base/text.h"
 #include "store/document/document.h"

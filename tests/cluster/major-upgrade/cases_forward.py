@@ -205,7 +205,8 @@ def full_standbys_are_upgraded_only_with_consent(run):
     primary = clusters.wait_settled(lab)
     says(upgrade(lab, NEW, "--check"), "no client can log in until", "has passed its check")
     primary.sql("CREATE TABLE filler WITH (fillfactor = 10) AS"
-                " SELECT repeat('x', 420) FROM generate_series(1, 32000)", "CHECKPOINT", seconds=120)
+                " SELECT repeat('x', 420) FROM generate_series(1, 32000)", "CHECKPOINT",
+                seconds=120)
     wait_for("the standbys to fill up", lambda: sum(
         m["disk_free"] < 320 << 20 for m in primary.status()["members"]) == 2, 120)
 

@@ -59,7 +59,7 @@ AUDIT = {
         postgres/datadir/pg_swap_old.c pg_file_remove_tree
         postgres/datadir/pg_tblspc.c opendir pg_file_remove_tree
         postgres/settings/pg_sizes.c pg_file_write
-        postgres/upgrade/upgrade_dirs.c pg_file_write pg_side_sync""",
+        postgres/datadir/upgrade_dirs.c pg_file_write pg_side_sync""",
     "helpers, whose callers are listed": """
         postgres/common/pg_file.c fdopendir fsync pg_file_remove_tree pg_file_write
         postgres/common/pg_file.c pg_file_write_standby_signal small_file_replace""",

@@ -64,7 +64,8 @@ ARROWS = {
                        "store/document/document_mask.h", "agent/events/notify/request.h",
                        "agent/postgres/sql/pg_query.h"],
     "tools/habackup": ["base/", "tools/habackup/", "agent/postgres/wal/pg_wal.h",
-                       "agent/postgres/wal/pg_wal_end.h", "agent/postgres/sql/pg_pins.h"],
+                       "agent/postgres/wal/pg_wal_end.h", "agent/postgres/sql/pg_pins.h",
+                       "agent/postgres/datadir/pg_control.h"],
     "tests": ["base/", "trust/", "store/", "agent/", "raft/", "fence/", "tools/", "tests/"],
 }
 

@@ -1,4 +1,4 @@
-#include "agent/postgres/upgrade/upgrade_dirs.h"
+#include "agent/postgres/datadir/upgrade_dirs.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "agent/postgres/wal/pg_mile.h"
+#include "agent/postgres/replication/pg_mile.h"
 
 #include <stdlib.h>
 #include <string.h>
