@@ -13,6 +13,7 @@
 #include "agent/core/membership/rules_declare.h"
 #include "agent/core/replication/rules_slots.h"
 #include "agent/core/standby/cascade.h"
+#include "agent/core/upgrade/upgrade_room.h"
 #include "agent/core/view/damage.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/promise.h"
@@ -118,6 +119,7 @@ fill_comparison(const struct core *core, struct status *st)
     st->has_lost_wal = s->opened_reign != 0 && core->whole.lacking_reign == s->opened_reign;
     st->heard_reign = core->heard.reign;
     st->heard_lsn = core->heard.lsn;
+    st->stored_lsn = core->stored.lsn;
     st->wal_digest = digest_said(core);
     st->unasked = core->durable.unasked | core->durable_saved.unasked;
     st->unasked_lsn = d->unasked_lsn;
@@ -228,6 +230,7 @@ fill_rest(struct core *core, struct status *st)
     (void)text_copy(st->version, sizeof st->version, HAWSER_VERSION);
     st->declared = declare_digest(core);
     st->is_fresh_by_env = core->config.is_fresh_by_env;
+    st->keeps_old_major = upgrade_room_keeps_old(core);
     st->backup_sum = core->config.backup_sum;
     cascade_say(core, st);
     st->readers_lsn = slots_of_readers_lsn(core);
@@ -249,7 +252,8 @@ static bool
 is_comparison_news(const struct status *old, const struct status *st)
 {
     return old->has_lost_wal != st->has_lost_wal || old->wal_digest.lsn != st->wal_digest.lsn ||
-           old->unasked != st->unasked || old->answered_lsn != st->answered_lsn;
+           old->unasked != st->unasked || old->answered_lsn != st->answered_lsn ||
+           old->stored_lsn != st->stored_lsn;
 }
 
 static bool

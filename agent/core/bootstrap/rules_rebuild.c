@@ -23,6 +23,7 @@
 #include "agent/core/view/server.h"
 #include "base/reason.h"
 #include "base/require.h"
+#include "store/state/rebuilds.h"
 #include "store/state/sync.h"
 
 #define PAUSE_MS 5000 /* after a copy that failed: others may have one meanwhile */
@@ -252,7 +253,7 @@ rebuild_ask(struct core *core, struct effect_list *fx, uint8_t rung, const char 
                      core->survey.obstacle[0] == 0 ? why : core->survey.obstacle);
         return false;
     }
-    if (!state_may_rebuild(&core->state, core->durable.id)) {
+    if (!state_may_rebuild(&core->state, core->durable.id, rung)) {
         core_explain(core, fx, RULE_REBUILD_TURN, why);
         return false;
     }
@@ -488,6 +489,7 @@ void
 rebuild_on_done(struct core *core, struct effect_list *fx, uint8_t op, int rc, const char *text)
 {
     survey_is_used(core, fx);
+    core->rebuild.lacks_room = op == PG_OP_CLONE && rc == HA_ENOSPC;
     survey_note_obstacle(core, rc == HA_ECANCELED ? HA_OK : rc, text);
     if (op == PG_OP_REWIND && rc != HA_EREFUSED) {
         core->rebuild.is_rewind_over = rc != HA_OK;

@@ -71,6 +71,7 @@ struct hold {
 /* A restart that an operator asked for. */
 enum restart_state {
     RESTART_NONE = 0,
+    RESTART_REPLAY, /* of standbys that commits would wait for afterwards */
     RESTART_CHECKPOINT,
     RESTART_QUIET,
     RESTART_STOP,
@@ -88,21 +89,23 @@ struct restart {
 /* Shutdown was requested. */
 enum stop_state {
     STOP_NONE = 0,
-    STOP_TURN,      /* all goes on as before until the others can spare this member */
-    STOP_ASK,       /* clients are served until a successor is fit and named */
-    STOP_HAND_OVER, /* rules_handover.c */
-    STOP_QUIET,     /* nobody took over: gateways hold their clients all the same */
-    STOP_SERVER,    /* no handover comes before the end of PostgreSQL any more */
-    STOP_KILL,      /* the fast stop took too long */
-    STOP_RELEASE,   /* the reign was given back: the log shall have it */
-    STOP_SUCCESSOR, /* a successor shall have opened its own */
-    STOP_RECORD,    /* the reign is kept: the log shall know where its WAL ends */
-    STOP_END,       /* the agent exits */
+    STOP_TURN,       /* all goes on as before until the others can spare this member */
+    STOP_ASK,        /* clients are served until a successor is fit and named */
+    STOP_HAND_OVER,  /* rules_handover.c */
+    STOP_CHECKPOINT, /* nobody takes over; clients are served meanwhile */
+    STOP_QUIET,      /* nobody took over: gateways hold their clients all the same */
+    STOP_SERVER,     /* no handover comes before the end of PostgreSQL any more */
+    STOP_KILL,       /* the fast stop took too long */
+    STOP_RELEASE,    /* the reign was given back: the log shall have it */
+    STOP_SUCCESSOR,  /* a successor shall have opened its own */
+    STOP_RECORD,     /* the reign is kept: the log shall know where its WAL ends */
+    STOP_END,        /* the agent exits */
     STOP_COUNT,
 };
 
 struct stop {
     struct machine machine;
+    struct mono asked_at; /* the grace period counts from here */
     uint64_t vacated;     /* the reign that was given back on the way out */
     uint8_t status;       /* of the exit; not 0: the log says nothing any more */
     const char *obstacle; /* why it is not its turn yet, or NULL */
@@ -157,6 +160,7 @@ struct rebuild {
     char why[HA_WHY_MAX];
     bool is_wished;      /* an operator asked for it: due also when it streams */
     bool is_rewind_over; /* it failed under this reign: a base backup comes next */
+    bool lacks_room;     /* the last base backup has failed for that */
     uint32_t failures;
     struct mono after; /* a pause after one that failed, for others to have one */
     struct mono discard_after;
@@ -184,9 +188,11 @@ struct survey {
 struct server {
     uint8_t op; /* enum pg_op in flight */
     struct mono op_at;
-    struct machine machine; /* the same, and since when it has made no progress */
-    uint64_t progress;      /* as it was seen last */
-    uint32_t n_still;       /* so many in a row were ended because they made none */
+    struct machine machine;   /* the same, and since when it has made no progress */
+    uint64_t progress;        /* as it was seen last */
+    uint64_t checkpoint_work; /* likewise */
+    struct mono written_at;   /* the checkpointer was last seen to write */
+    uint32_t n_still;         /* so many in a row were ended because they made none */
     bool is_killing;
     bool is_page_revoked; /* since a kill: the next server needs it live again */
     struct mono retry_at;
@@ -487,6 +493,12 @@ struct digest_part {
     uint64_t checkpoint_lsn; /* of the stopped data that it is about */
     uint64_t asked_lsn;      /* 0 = there is none */
     struct mono asked_at;
+};
+
+/* The end of the WAL that the own standby has yet to replay. */
+struct stored {
+    bool is_asked;
+    uint64_t lsn; /* 0 = not known */
 };
 
 struct unasked_part {

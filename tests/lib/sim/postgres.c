@@ -256,6 +256,7 @@ postgres_facts(const struct sim_node *n, struct pg_facts *f)
     f->version = upgrade_programs(n);
     f->exit_status = pg->exit_status;
     f->work = pg->work;
+    f->checkpoint_work = pg->checkpoint_work;
     if (pg->data == PG_DATA_EMPTY) {
         return;
     }
@@ -549,6 +550,9 @@ end_clone(struct sim_node *n)
         from->pg.run != PG_RUN_UP || sim_below(sim, 20) == 0 || n->ails[AIL_COPIES_FAIL] ||
         ailments_refuse_senders(from)) {
         return HA_EFAILED;
+    }
+    if (n->fits_one_copy && (pg->scrub.wish.keeps_data || n->upgrade.disk.old_number != 0)) {
+        return HA_ENOSPC;
     }
     n->ails[AIL_WAL_REMOVED] = false;
     pg->has_old = pg->data != PG_DATA_EMPTY;

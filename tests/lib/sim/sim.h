@@ -188,7 +188,8 @@ struct sim_pg {
     uint32_t promote_to;     /* the number of the timeline that a promotion begins */
     uint64_t least_fork_lsn; /* on the lease page */
     uint64_t op_life;
-    uint64_t work;           /* what is seen of an operation's progress */
+    uint64_t work; /* what is seen of an operation's progress */
+    uint64_t checkpoint_work;
     bool is_checkpoint_lost; /* it ends with a time-out */
     int64_t kill_at;         /* 0 = no kill under way */
     /* The lease page. */
@@ -253,9 +254,10 @@ struct sim_node {
     struct sim *sim;
     uint8_t self;
     char address[HA_ADDRESS_MAX];
-    bool is_reader; /* as the next deploy lists it */
-    bool is_wanted; /* someone starts it again when it ends */
-    bool is_on;     /* the agent lives */
+    bool fits_one_copy; /* a test says so of its disk */
+    bool is_reader;     /* as the next deploy lists it */
+    bool is_wanted;     /* someone starts it again when it ends */
+    bool is_on;         /* the agent lives */
     bool is_ending;
     bool is_killed;     /* and its guardian has the death certificate still */
     bool is_restarting; /* stops by plan, comes back with another environment */
