@@ -11,6 +11,7 @@
 #include "nodes/parsenodes.h"
 #include "storage/ipc.h"
 #include "storage/lmgr.h"
+#include "utils/guc.h"
 
 #include "fence/ha_fence/ha_fence.h"
 
@@ -68,10 +69,16 @@ ask(const char *path)
     }
 }
 
+static bool
+is_agent_watching(void)
+{
+    return GetConfigOption("ha_fence.pulse_file", false, false)[0] != '\0';
+}
+
 void
 fence_tablespace_check(const Node *statement)
 {
-    if (!IsA(statement, CreateTableSpaceStmt) || !superuser() || fence_pulse_file[0] == '\0' ||
+    if (!IsA(statement, CreateTableSpaceStmt) || !superuser() || !is_agent_watching() ||
         fence_is_off || !fence_is_active()) {
         return;
     }
