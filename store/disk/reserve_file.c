@@ -36,7 +36,7 @@ open_file(int flags, struct stat *st)
 {
     char path[PATH_MAX];
     const int fd = directory != NULL && PATH_FORMAT(path, "%s/reserve", directory)
-                       ? open(path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC | flags, 0600)
+                       ? open(path, O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC | flags, 0600)
                        : -1;
 
     if (fd >= 0 && fstat(fd, st) != 0) {
@@ -46,26 +46,34 @@ open_file(int flags, struct stat *st)
     return fd;
 }
 
+static bool
+is_whole(void)
+{
+    struct stat st;
+    const int fd = open_file(O_RDONLY, &st);
+
+    return fd >= 0 && close(fd) == 0 && st.st_size >= RESERVE_FILE_BYTES;
+}
+
+/* Opening a file for writing waits while its disk is frozen for a snapshot. */
 void
 reserve_file_keep(void)
 {
     struct stat st;
-    const int fd = free_bytes() >= PLENTY_BYTES ? open_file(O_CREAT, &st) : -1;
+    const int fd =
+        !is_whole() && free_bytes() >= PLENTY_BYTES ? open_file(O_WRONLY | O_CREAT, &st) : -1;
 
-    if (fd < 0) {
-        return;
-    }
-    if (st.st_size < RESERVE_FILE_BYTES) {
+    if (fd >= 0) {
         (void)!posix_fallocate(fd, 0, RESERVE_FILE_BYTES);
+        (void)close(fd);
     }
-    (void)close(fd);
 }
 
 static bool
 give_back(off_t bytes)
 {
     struct stat st;
-    const int fd = open_file(0, &st);
+    const int fd = open_file(O_WRONLY, &st);
 
     if (fd < 0) {
         return false;
