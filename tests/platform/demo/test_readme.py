@@ -44,4 +44,6 @@ def test_the_commands_to_try_work_in_a_fresh_clone(place):
     place.note(said["./demo tour"])
     assert re.search("takes over by itself.*is declared", said["./demo tour"], re.S)
     assert said["./demo tour"].splitlines()[-1] == "all held"
-    assert "What to do" not in said["./demo tour"]
+    # On a busy machine the status may rightly warn of a late renewal.
+    for warning in ("was deployed as the primary", "Only one Pgpool-II", "the cluster's history"):
+        assert warning not in said["./demo tour"]
