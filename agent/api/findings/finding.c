@@ -68,6 +68,9 @@ finding_add(const struct finder *f, const char *address, const char *fmt, ...)
     if (kind->is_quoting) {
         put_bool(o, "is_quoting", true);
     }
+    if (kind->is_reminder) {
+        put_bool(o, "is_reminder", true);
+    }
     if (kind->is_unready) {
         put_bool(o, "is_unready", true);
     }

@@ -36,6 +36,7 @@ struct finding_kind {
     bool doubts_writes;
     bool is_unready;    /* a failover would not work */
     bool is_told_once;  /* its end is no news */
+    bool is_reminder;   /* a note that hactl status prints, and not only doctor */
     bool is_quoting;    /* its text has words of users, in which an address stays an address */
     bool is_found_last; /* it leaves out the members whose rule is in another finding */
     bool is_outlook;    /* the metric hawser_warnings counts it, and hawser_drift does not */

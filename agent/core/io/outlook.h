@@ -127,6 +127,7 @@ struct outlook {
     struct outlook_server server;
     struct outlook_trend xmin_age;
     struct outlook_trend xid_age;
+    int64_t built_s; /* Unix time of the program that was started last; 0 = not known */
 };
 
 #endif

@@ -1,6 +1,7 @@
 #include "agent/postgres/health/pg_outlook.h"
 
 #include <string.h>
+#include <sys/stat.h>
 
 #include "agent/postgres/common/pg_close.h"
 #include "agent/postgres/common/pg_context.h"
@@ -15,6 +16,7 @@
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/settings/pg_settings.h"
 #include "agent/postgres/sql/pg_query.h"
+#include "base/path.h"
 
 #define TICK_MS 10000
 #define MINUTE_TICKS 6
@@ -184,11 +186,24 @@ pg_outlook_open(struct postgres *pg)
     o->session = pg_postmaster_session(pg, pg->config.run_dir, PG_ANY_DATABASE);
 }
 
+/* PostgreSQL does not know its own date, but packages and images keep the date of the file. That is
+ * read at the start, because an update may replace the file while the old server runs on. */
+static int64_t
+program_built_s(const struct postgres *pg)
+{
+    char path[sizeof pg->paths.bin_dir + 16];
+    struct stat st;
+
+    (void)PATH_FORMAT(path, "%s/postgres", pg->paths.bin_dir);
+    return stat(path, &st) == 0 ? st.st_mtime : 0;
+}
+
 /* The timer outlasts the server, because the trends of the disks need even steps. */
 void
 pg_outlook_start(struct postgres *pg)
 {
     pg->outlook->lsn = 0;
+    pg->outlook->known.built_s = program_built_s(pg);
     if (!uv_is_active((uv_handle_t *)&pg->outlook->timer)) {
         (void)uv_timer_start(&pg->outlook->timer, on_tick, TICK_MS, TICK_MS);
     }

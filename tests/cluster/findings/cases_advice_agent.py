@@ -1,14 +1,16 @@
 """What an agent finds wrong with its own files and outputs ends when its advice is followed."""
 import os
+import shutil
 import signal
 import subprocess
+import time
 
-from advice import follow
+from advice import findings, follow
 from advice_words import asks_for
 from clusters import labs
 from company import DAY, Company, install
 from findingslab import MOCK, cluster
-from harness import scenario
+from harness import check, scenario
 
 FLOOD = "DO $$ BEGIN FOR i IN 1..20000 LOOP RAISE LOG 'flood'; END LOOP; END $$"
 
@@ -113,3 +115,36 @@ def advice_on_an_agents_outputs_ends_their_findings(run):
     finally:
         reader.kill()
         reader.wait()
+
+
+@scenario
+def an_old_postgresql_is_noted_until_a_new_one_runs(run):
+    program = f"{run.dir}/postgres"
+
+    def install_old(lab):
+        shutil.copy(f"{labs.BIN}/postgres", program)
+        os.utime(program, (0, time.time() - 200 * 86400))
+        for node in lab.databases:
+            node.power_on()
+            node.exec("mount", "--bind", program, f"{labs.BIN}/postgres")
+    lab, _ = cluster(run, nodes=2, witnesses=1, before=install_old)
+
+    def notes():
+        return [line for line in lab.hactl("status").stdout.splitlines() if "was built on" in line]
+
+    def update(_finding=None):
+        os.utime(program)
+        for node in lab.databases:
+            labs.wait_for("one note", lambda: len(notes()) == 1, saw=notes)
+            restart(node)
+        labs.wait_for("the note to end", lambda: not notes(), saw=notes)
+
+    check("deploy/hawser update" in labs.wait_for("the note", notes)[0], "it has no recipe")
+    labs.wait_for("the status to exit with 0", lambda: lab.hactl("status").returncode == 0)
+    run.note(lab.hactl("status").stdout + lab.hactl("doctor", check=True).stdout)
+    check("was built" not in str(lab.primary().drift()), "the note is among the warnings")
+    # One day this machine's major reaches its end of life, and no update ends that note.
+    if any(f["id"].endswith("/major") for f in findings(lab.primary(), "postgres_old")):
+        update()
+    else:
+        follow(lab, "postgres_old", before=update)

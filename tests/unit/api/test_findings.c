@@ -96,6 +96,58 @@ a_primary_without_inodes_takes_no_writes(void **state)
 }
 
 static void
+an_old_postgresql_is_a_note_that_nobody_is_told_of(void **state)
+{
+    enum { DAY = 86400, DECEMBER_2026 = 1796083200 };
+    static const struct {
+        uint32_t version;
+        int64_t now_s;
+        int64_t built_s;
+        const char *text;
+    } ROWS[] = {
+        {150010, DECEMBER_2026, DECEMBER_2026 - 183 * DAY, ""},
+        {150010,
+         DECEMBER_2026,
+         DECEMBER_2026 - 184 * DAY,
+         "PostgreSQL 15.10 was built on 2026-05-31, more than half a year ago"},
+        {150010, DECEMBER_2026, DECEMBER_2026 + 400 * DAY, ""},
+        {150010, DECEMBER_2026, 1, ""},
+        {140020, DECEMBER_2026 - 1, 0, ""},
+        {140020, DECEMBER_2026, 0, "PostgreSQL 14 reached its end of life in November 2026"},
+        {0, DECEMBER_2026, DECEMBER_2026 - 184 * DAY, ""},
+    };
+    static struct outlook outlook;
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(ROWS); i++) {
+        const struct api_view view = {.core = &core,
+                                      .now = core.now,
+                                      .wall_ms = (uint64_t)ROWS[i].now_s * 1000,
+                                      .server.version = ROWS[i].version,
+                                      .outlook = &outlook,
+                                      .board = &board};
+        const json_t *note = NULL;
+        struct picture p;
+
+        outlook.built_s = ROWS[i].built_s;
+        picture_make(&p, &view);
+        json_t *findings = findings_json(&p);
+        json_t *verdict = verdict_json(&p, findings);
+
+        for (size_t k = 0; k < json_array_size(findings); k++) {
+            if (strcmp(get_text(json_array_get(findings, k), "code"), "postgres_old") == 0) {
+                note = json_array_get(findings, k);
+            }
+        }
+        assert_string_equal(get_text(note, "text"), ROWS[i].text);
+        assert_null(json_object_get(note, "tell_after_s"));
+        assert_string_equal(get_text(verdict, "title"), "Healthy");
+        json_decref(verdict);
+        json_decref(findings);
+    }
+}
+
+static void
 no_rule_that_asks_for_attention_is_green(void **state)
 {
     (void)state;
@@ -330,6 +382,7 @@ main(void)
         cmocka_unit_test_setup(a_good_probe_of_an_earlier_primary_counts_only_shortly_after_its_end,
                                set_up),
         cmocka_unit_test_setup(a_primary_without_inodes_takes_no_writes, set_up),
+        cmocka_unit_test_setup(an_old_postgresql_is_a_note_that_nobody_is_told_of, set_up),
         cmocka_unit_test_setup(a_cause_is_known_at_least_as_grave_and_hides_no_outage, set_up),
         cmocka_unit_test_setup(a_lost_machine_hides_its_own_gateway_and_no_other_fault, set_up),
         cmocka_unit_test_setup(a_muted_cause_does_not_hide_that_writes_fail, set_up),

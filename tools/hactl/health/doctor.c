@@ -594,6 +594,7 @@ static const struct {
     {"Gateways", check_gateways, "the agents know none"},
     {"Security", check_security, NULL},
     {"Versions", check_versions, NULL},
+    {"Updates", NULL, NULL},
     {"Clocks", check_clocks, "those of the agents agree"},
     {"History", check_history, NULL},
     {"Logs, hooks", NULL, "no agent has dropped a line, and no hook fails"},

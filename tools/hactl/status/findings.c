@@ -186,6 +186,25 @@ findings_print_first(const struct context *c, const json_t *best, const json_t *
     print_plain(c, best, finding, say_advice(finding));
 }
 
+/* One line each, so that a healthy status does not look like one with a warning. */
+static void
+print_reminders(const struct context *c, const json_t *findings)
+{
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        const json_t *note = json_array_get(findings, i);
+        char *text = NULL;
+
+        if (picture_bool(note, "is_reminder") && picture_text(note, "muted_until")[0] == 0) {
+            REQUIRE(asprintf(&text,
+                             "Note: %s. %s\n",
+                             picture_word(note, "text"),
+                             picture_text(note, "do")) >= 0,
+                    "there is memory");
+            print_plain(c, NULL, note, text);
+        }
+    }
+}
+
 void
 findings_print(const struct context *c,
                const json_t *best,
@@ -219,4 +238,5 @@ findings_print(const struct context *c,
         free(next);
     }
     json_decref(shown);
+    print_reminders(c, findings);
 }
