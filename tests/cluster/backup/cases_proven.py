@@ -43,7 +43,7 @@ def the_first_backup_is_drilled_by_itself_if_there_is_room(run):
     run.start()
     run.wait_status("none was ever restored (no room for a drill: it needs")
     check("Warning:" not in run.says("Backup:", "status", status=None), "the status warns")
-    check(doctor_of_backups(run)["verdict"] == "warning", doctor_of_backups(run))
+    check(doctor_of_backups(run)["verdict"] == "note", doctor_of_backups(run))
     check(run.says("it needs", "backups", "drill", status=1).count("The drill has failed") == 1,
           "no verdict")
 
