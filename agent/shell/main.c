@@ -22,6 +22,7 @@
 #include "agent/shell/agent.h"
 #include "agent/shell/backup/backup_run.h"
 #include "agent/shell/beat.h"
+#include "agent/shell/failover/restart_mark.h"
 #include "agent/shell/findings/notifier.h"
 #include "agent/shell/findings/reports.h"
 #include "agent/shell/http/audit.h"
@@ -266,6 +267,7 @@ start_core(struct agent *agent, struct err *err)
               rc == HA_OK ? &remembered : NULL,
               index,
               clock_mono());
+    restart_mark_take(agent);
     rc = journal_open(agent, err);
     reports_open(agent);
     return rc == HA_OK ? agent_document_open(agent, DOCUMENT_CONSUMERS, err) : rc;
@@ -453,6 +455,7 @@ run(struct agent *agent)
     }
     stall_watch(agent);
     (void)uv_run(&agent->loop, UV_RUN_DEFAULT);
+    restart_mark_leave(agent);
     lease_page_close(&agent->page);
     liveness_unpin(agent->config.run_dir);
     api_cache_free(&agent->pages);

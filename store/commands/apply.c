@@ -143,7 +143,7 @@ with_environment(const struct state *s, const struct member *m, const struct com
     const bool is_edited = m->declared != listing_digest(s, file);
     const bool is_numbered = is_edited && file->number > s->declaration.number;
     const struct pins news =
-        pins_take(file, is_numbered ? set : environment_news(s, m, file, c->declare.unset));
+        pins_take(file, (is_numbered ? set : 0) | environment_news(s, m, file, c->declare.unset));
     struct declaration d = pins_deployed(s);
 
     if (is_edited && !s->is_listed) {
@@ -166,7 +166,7 @@ is_of_environment(const struct state *s, const struct command *c)
     return s->level >= LEVEL_ENVIRONMENT && c->declare.declarer[0] != 0;
 }
 
-/* A member's declaration from level 8 on. It is never a consent. */
+/* A member's declaration from level 8 on. */
 static int
 apply_environment(struct state *s, const struct command *c)
 {
@@ -186,9 +186,15 @@ apply_environment(struct state *s, const struct command *c)
         if (sync_declaration_fault(s, &d) != NULL) {
             return HA_EREFUSED;
         }
+        const bool names_primary = strcmp(d.primary, s->declaration.primary) != 0;
+        const bool answers_loss = !c->declare.is_planned && s->consent.shown.is_set;
+
         pins_hold(s, &d);
         if (!declaration_equals(&d, &s->declaration)) {
-            next_generation(s, strcmp(d.primary, s->declaration.primary) != 0, m->address);
+            next_generation(s, names_primary, m->address);
+        }
+        if (s->level >= LEVEL_EDITS && names_primary && answers_loss) {
+            consent_give(s, CONSENT_DEPLOYMENT, m->address, d.primary);
         }
         s->declaration = d;
     }

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/level.h"
 #include "store/state/pins.h"
 
 /* Whether `pins` has the one setting of `value`, and with that value. */
@@ -30,20 +31,52 @@ was_given_up(const struct state *s, const struct pins *value)
     return false;
 }
 
-/* Among the members that set the variable. `speaker` has the value, but not yet on record. */
+/* The member leaves that variable out, and the cluster has the default. */
+static bool
+keeps_default(const struct state *s, const struct member *m, uint8_t bit)
+{
+    const struct declaration deployed = pins_deployed(s);
+    const struct pins value = pins_take(&deployed, bit);
+
+    return s->level >= LEVEL_EDITS && (m->unset & bit) != 0 && has_value(&m->settings, &value);
+}
+
+/* Among the members that set the variable; for a removed line that comes back, among all members.
+ * `speaker` has the value, but not yet on record. */
 static bool
 has_majority(const struct state *s, const struct member *speaker, const struct pins *value)
 {
+    const bool was_removed = keeps_default(s, speaker, value->mask);
     int lead = 1;
 
     for (const struct member *m = s->members; m < s->members + state_slots(s); m++) {
         const struct pins set = set_by(m);
 
-        if (m != speaker && member_is_current(m) && (set.mask & value->mask) != 0) {
+        if (m != speaker && member_is_current(m) &&
+            (was_removed || (set.mask & value->mask) != 0)) {
             lead += has_value(&set, value) ? 1 : -1;
         }
     }
     return lead > 0;
+}
+
+/* The variables that `speaker` was the last member to set. A majority would not do, because
+ * reinstalled members with minimal files would count towards it. */
+static uint8_t
+removed_everywhere(const struct state *s,
+                   const struct member *speaker,
+                   const struct declaration *file,
+                   uint8_t unset)
+{
+    uint8_t removed = s->level >= LEVEL_EDITS ? set_by(speaker).mask & unset : 0;
+
+    for (const struct member *m = s->members; m < s->members + state_slots(s); m++) {
+        if (m != speaker && member_is_current(m) && m->declared != 0) {
+            removed &= environment_is_known(m) ? m->unset : 0;
+        }
+    }
+    /* The lone survivor of a forced recovery still has its line, but declares HA_SYNC as unset. */
+    return file->sync == SYNC_OFF ? removed : removed & (uint8_t)~PINS_OF_SYNC;
 }
 
 /* An old file that has come back looks like an edit that undoes a change. An operator who means it
@@ -55,7 +88,7 @@ environment_news(const struct state *s,
                  uint8_t unset)
 {
     const struct pins before = set_by(m);
-    uint8_t news = 0;
+    uint8_t news = removed_everywhere(s, m, file, unset);
 
     for (unsigned pin = 0; pin < PIN_COUNT; pin++) {
         const struct pins value = pins_take(file, PIN_BIT(pin));

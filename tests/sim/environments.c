@@ -1,7 +1,8 @@
 /*
  * Plain machines, each with a file of its own. An operator sets the policy in all files, and later
  * a member boots with another file: a minimal one, an old one, or one that was edited long ago. No
- * such boot may change the policy, and the ledger (outsider.c) takes none for a consent.
+ * such boot may change the policy, and the ledger (outsider.c) takes none for a consent. But
+ * lines that leave all files count, and so does a restart with another primary after a loss.
  */
 #include <string.h>
 
@@ -19,6 +20,8 @@ enum boot {
     BOOT_RESTARTS,
     BOOT_WAS_AWAY, /* while the policy changed; then only its PRIMARY_IP is corrected */
     BOOT_IN_OUTAGE,
+    BOOT_AFTER_REMOVAL,
+    BOOT_EDITED_AFTER_LOSS,
     BOOT_COUNT,
 };
 
@@ -182,6 +185,41 @@ boot_in_outage(struct sim *sim)
 }
 
 static void
+remove_policy(struct sim *sim)
+{
+    for (struct sim_node *n = sim->nodes; n < sim->nodes + FOUNDERS; n++) {
+        demand_policy(sim, "a line that a file still has counts no more");
+        write_file(n, (struct pins){0});
+        restart(n);
+    }
+    pins_lay_over(&DEFAULTS, &sim->declaration);
+    demand_policy(sim, "the removed lines still count");
+}
+
+static void
+edit_after_loss(struct sim *sim)
+{
+    struct sim_node *named = &sim->nodes[1];
+
+    remove_policy(sim);
+    let_pass(sim, 30 * SECOND); /* the role returns to the declared primary */
+    agent_die(&sim->nodes[0], true);
+    lasting_lose(&sim->nodes[0]);
+    let_pass(sim, 20 * SECOND);
+    memcpy(sim->declaration.primary, named->address, HA_ADDRESS_MAX);
+    outsider_on_edit(named);
+    for (struct sim_node *n = named; n < sim->nodes + FOUNDERS; n++) {
+        write_file(n, (struct pins){0});
+        restart(n);
+    }
+    let_pass(sim, 40 * SECOND);
+    if (!postgres_is_live(named)) {
+        sim_violation(sim, named, "the edit and the restarts have brought no primary");
+    }
+    (void)lasting_bring_back(sim);
+}
+
+static void
 boot_with(struct sim_node *n, enum boot boot, struct pins file)
 {
     struct sim *sim = n->sim;
@@ -197,7 +235,7 @@ boot_with(struct sim_node *n, enum boot boot, struct pins file)
     if (boot == BOOT_REINSTALLED) {
         n->config.is_joining = true;
         faults_add(sim, FAULT_DISK_LOST, n->self, sim->now + STEP_US, STEP_US);
-    } else if (boot == BOOT_RESTARTS) {
+    } else if (boot == BOOT_RESTARTS || boot == BOOT_AFTER_REMOVAL) {
         faults_stop_softly(n);
     }
     (void)lasting_bring_back(sim);
@@ -218,12 +256,19 @@ environments_run(struct sim *sim)
         boot_in_outage(sim);
         return !sim->is_broken;
     }
+    if (boot == BOOT_EDITED_AFTER_LOSS) {
+        edit_after_loss(sim);
+        return !sim->is_broken;
+    }
     if (boot == BOOT_WAS_AWAY) {
         write_file(n, old);
         stop(n);
     }
     for (unsigned i = sim_below(sim, 3); i < 3; i++) {
         change_policy(sim);
+    }
+    if (boot == BOOT_AFTER_REMOVAL) {
+        remove_policy(sim);
     }
     if (boot != BOOT_WAS_AWAY) {
         await_whole(sim);

@@ -143,6 +143,9 @@ void outsider_start(struct sim *sim);
 /* A disk has lost the WAL between those positions: ledger_disk_lied(). */
 void outsider_on_lie(struct sim *sim, uint64_t kept_lsn, uint64_t had_lsn);
 
+/* After a loss, the operator restarts an agent whose file now names that member. */
+void outsider_on_edit(struct sim_node *named);
+
 /* ---- operator.c ---- */
 
 struct standing {

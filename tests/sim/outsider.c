@@ -204,6 +204,12 @@ note_naming(struct sim_node *named, const char *command)
     note_typed(sim, command, named->self, printed);
 }
 
+void
+outsider_on_edit(struct sim_node *named)
+{
+    note_naming(named, "switchover");
+}
+
 static void
 note_request(struct sim_node *n, const struct event *e)
 {

@@ -15,6 +15,8 @@
 #include "store/state/pins.h"
 #include "store/state/voters.h"
 
+#define RESTART_MS 300000 /* for a script to stop all agents, edit their files, and start them */
+
 /* Fixes which state directory speaks for this address. Another one means that the disk was lost,
  * and then the member is replaced. */
 static void
@@ -67,6 +69,34 @@ level_objection(const struct core *core, const struct member *self)
                : RULE_NONE;
 }
 
+struct restart_mark
+declare_make_mark(const struct core *core)
+{
+    const bool saw_loss = core_is_stopping(core) && core->state.consent.shown.is_set;
+    struct restart_mark mark = {.lost_reign = saw_loss ? core->state.reign : 0, .at = core->now};
+
+    memcpy(mark.primary, core->config.declaration.primary, sizeof mark.primary);
+    return mark;
+}
+
+void
+declare_take_mark(struct core *core, const struct restart_mark *mark)
+{
+    if (strncmp(mark->primary, core->config.declaration.primary, sizeof mark->primary) != 0) {
+        core->environment.lost_reign = mark->lost_reign;
+        core->environment.consent_until = mono_add(mark->at, RESTART_MS);
+    }
+}
+
+/* A restart with another primary during an outage is a person's answer to that outage. After a boot
+ * or a crash, nobody knows how long before the loss the file was edited. */
+static bool
+is_answer_to_loss(const struct core *core)
+{
+    return core->environment.lost_reign != 0 && core->environment.lost_reign == core->state.reign &&
+           !mono_reached(core->now, core->environment.consent_until);
+}
+
 /* Only what differs from what this member declared last is news: a node that comes back with an
  * old environment that it spoke before changes nothing. */
 static void
@@ -95,7 +125,7 @@ propose_declaration(struct core *core, struct effect_list *fx, const struct memb
     memcpy(c.declare.declarer, core->config.address, sizeof c.declare.declarer);
     c.declare.declaration = core->config.declaration;
     c.declare.unset = core->config.unset;
-    c.declare.is_planned = true; /* nobody knows how long before the loss the file was edited */
+    c.declare.is_planned = !is_answer_to_loss(core);
     if (effect_propose(core, fx, &c) && is_changed &&
         !(core->state.is_listed && self->declared == 0)) {
         effect_log_rule(fx, "declare", RULE_ENVIRONMENT_CHANGED, c.declare.declaration.primary);

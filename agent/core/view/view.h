@@ -168,6 +168,9 @@ struct core {
         uint64_t digest;
         bool is_listed;    /* the state's, when the digest was made */
         bool is_held_back; /* it needs a later level, and that was said */
+        /* The agent was restarted with another primary while this reign's holder was lost. */
+        uint64_t lost_reign;
+        struct mono consent_until;
     } environment;
 
     struct mono level_since; /* all members speak a later level since then: governor_level.c */

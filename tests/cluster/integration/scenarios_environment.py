@@ -1,4 +1,4 @@
-"""A boot decides nothing: it agrees to no loss, and its defaults are no wish."""
+"""A boot decides nothing: it agrees to no loss, and its defaults are no wish. An edit counts."""
 from clusters import labs, wait_settled
 from harness import check, scenario
 from scenarios_reads import wait_state
@@ -30,6 +30,38 @@ def a_minimal_file_takes_the_policy_of_the_cluster(run):
     wait_state(n3, "fresh")
     restart(lab, n3, HA_SYNC="on")
     labs.wait_for("the edit to count", lambda: policy_of(n1) == {**before, "sync": "on"})
+
+
+@scenario
+def lines_that_leave_all_files_give_the_defaults(run):
+    lab = run.cluster(nodes=2, witnesses=1, env=POLICY, lease_ms=4000)
+    n1, n2, _ = lab.nodes
+    before = policy_of(n1)
+    for node in reversed(lab.nodes):
+        check(policy_of(n1) == before, f"{node.name} still has the lines: {policy_of(n1)}")
+        restart(lab, node, **dict.fromkeys(POLICY, ""))
+    defaults = {**before, "failover": "declared", "sync": "off", "max_lag": 16 << 20}
+    labs.wait_for("the defaults", lambda: policy_of(n1) == defaults, saw=lambda: policy_of(n1))
+    wait_state(n2, "any")
+
+
+@scenario
+def a_restart_with_another_primary_after_the_loss_is_a_consent(run):
+    """Not across a boot, even if the run directory outlasts that."""
+    lab = run.cluster(failover="declared", lease_ms=4000)
+    n1, n2, n3 = lab.nodes
+    n1.power_off()
+    labs.wait_for("the status to ask for a consent",
+                  lambda: "switchover" in lab.hactl("status").stdout)
+    labs.holds_for("writes wait", lambda: not lab.writable(), 5)
+    n3.stop_agent()
+    n3.exec("sh", "-c", "test -s /run/hawser/fence/restart && echo another >/run/boot_id && "
+            "mount --bind /run/boot_id /proc/sys/kernel/random/boot_id")
+    n3.start(PRIMARY_IP=n3.ip)
+    labs.wait_for("the gate to refuse", lambda: "nobody has agreed" in lab.hactl("status").stdout)
+    n2.stop_agent()
+    n2.start(PRIMARY_IP=n2.ip)
+    labs.wait_for("n2 to take writes", n2.is_writable, 60, saw=lambda: lab.hactl("status").stdout)
 
 
 @scenario

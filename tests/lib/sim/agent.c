@@ -472,8 +472,14 @@ agent_die(struct sim_node *n, bool with_power)
     struct sim *sim = n->sim;
     int64_t pause = sim_between(sim, 300 * SIM_MS, 3000 * SIM_MS);
 
+    if (with_power) {
+        n->mark = (struct restart_mark){0};
+    }
     if (!n->is_on) {
         return;
+    }
+    if (n->has_own_file && !with_power && n->exit_status == 0) {
+        n->mark = declare_make_mark(&n->core);
     }
     SIM_OBSERVE(sim, on_end, n);
     versions_enter(n);
@@ -617,6 +623,8 @@ agent_boot(struct sim_node *n)
               rc == HA_OK ? remembered : NULL,
               index,
               mono_ms(sim_local_ms(n)));
+    declare_take_mark(&n->core, &n->mark);
+    n->mark = (struct restart_mark){0};
     free(remembered);
     sim_trace(n->sim,
               n,

@@ -18,6 +18,7 @@
 
 #include "agent/core/core.h"
 #include "agent/core/membership/guides.h"
+#include "agent/core/membership/rules_declare.h"
 #include "raft/node.h"
 #include "store/document/document_history.h"
 #include "tests/lib/fs_mem.h"
@@ -305,17 +306,18 @@ struct sim_node {
     bool is_turn_due;
 
     struct sim_pg pg;
-    bool is_kill_stuck;   /* its PostgreSQL does not die, as in a wait for a dead disk */
-    bool is_op_hanging;   /* the operation that its PostgreSQL runs, or the next, never ends */
-    bool is_start_broken; /* its PostgreSQL does not start, nor initdb end well */
-    bool is_stream_cut;   /* its PostgreSQL reaches no other; its agent does */
-    bool is_disk_low;     /* of its PostgreSQL */
-    bool has_canary;      /* else a test says what is observed of its server */
-    bool is_gone;         /* off until the cluster has a primary without it */
-    bool has_own_file;    /* a boot does not get the world's declaration */
-    int64_t start_us;     /* its next start as a standby takes so much longer */
-    bool is_vetoing;      /* its pre_promote hook says no, */
-    bool is_aside;        /* and so it counts as nofailover */
+    bool is_kill_stuck;       /* its PostgreSQL does not die, as in a wait for a dead disk */
+    bool is_op_hanging;       /* the operation that its PostgreSQL runs, or the next, never ends */
+    bool is_start_broken;     /* its PostgreSQL does not start, nor initdb end well */
+    bool is_stream_cut;       /* its PostgreSQL reaches no other; its agent does */
+    bool is_disk_low;         /* of its PostgreSQL */
+    bool has_canary;          /* else a test says what is observed of its server */
+    bool is_gone;             /* off until the cluster has a primary without it */
+    bool has_own_file;        /* a boot does not get the world's declaration */
+    struct restart_mark mark; /* in the run directory of a plain machine; a container's is new */
+    int64_t start_us;         /* its next start as a standby takes so much longer */
+    bool is_vetoing;          /* its pre_promote hook says no, */
+    bool is_aside;            /* and so it counts as nofailover */
     int64_t booted_at;
     bool ails[AIL_COUNT];
     uint8_t n_slots_uncopied;  /* as a standby; only unit tests set it */

@@ -78,7 +78,7 @@ an_edit_counts_at_its_first_restart(void **unused)
 }
 
 static void
-a_variable_that_is_left_out_changes_nothing(void **unused)
+at_level_8_a_variable_that_is_left_out_changes_nothing(void **unused)
 {
     (void)unused;
     boot_all(NEW);
@@ -93,6 +93,51 @@ a_variable_that_is_left_out_changes_nothing(void **unused)
     const struct declaration expected = environment_expected(&s, state_member_at(&s, IP_C));
 
     assert_int_equal(declaration_digest(&expected), state_member_at(&s, IP_C)->declared);
+}
+
+static void
+a_line_that_leaves_the_last_file_gives_the_default(void **unused)
+{
+    for (unsigned pin = 0; pin < PIN_SYNC_COUNT; pin++) {
+        const uint8_t gone = pin == PIN_SYNC ? PINS_OF_SYNC : PIN_BIT(pin);
+        const struct pins file = pins_part(&NEW, (uint8_t)~gone);
+        const struct command last = boot(IP_C, IP_A, file);
+
+        (void)set_up(unused);
+        s.level = LEVEL_EDITS;
+        boot_all(NEW);
+        SAID(&s, boot(IP_A, IP_A, file));
+        SAID(&s, boot(IP_B, IP_A, file));
+        assert_policy(NEW);
+        SAID(&s, last);
+        assert_policy(pins_take(&last.declare.declaration, PINS_ALL));
+        SAID(&s, boot(IP_A, IP_A, NEW)); /* this may be an old file */
+        assert_policy(pins_take(&last.declare.declaration, PINS_ALL));
+        SAID(&s, boot(IP_B, IP_A, NEW));
+        assert_policy(NEW);
+    }
+}
+
+static void
+neither_a_reinstalled_member_nor_a_survivor_has_removed_a_line(void **unused)
+{
+    for (unsigned is_survivor = 0; is_survivor < 2; is_survivor++) {
+        struct command c = boot(IP_C, IP_A, is_survivor ? NEW : MINIMAL);
+
+        (void)set_up(unused);
+        s.level = LEVEL_EDITS;
+        boot_all(NEW);
+        SAID(&s, boot(IP_A, IP_A, MINIMAL));
+        SAID(&s, boot(IP_B, IP_A, MINIMAL));
+        if (is_survivor) {
+            c.declare.declaration.sync = SYNC_ON;
+            c.declare.unset = PINS_OF_SYNC;
+        } else {
+            SAID(&s, member_replace(1, IP_C, 0xcc));
+        }
+        SAID(&s, c);
+        assert_policy(NEW);
+    }
 }
 
 /* Its digest is that of the minimal file. */
@@ -184,7 +229,9 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(an_edit_counts_at_its_first_restart),
-        TEST(a_variable_that_is_left_out_changes_nothing),
+        TEST(at_level_8_a_variable_that_is_left_out_changes_nothing),
+        TEST(a_line_that_leaves_the_last_file_gives_the_default),
+        TEST(neither_a_reinstalled_member_nor_a_survivor_has_removed_a_line),
         TEST(a_default_that_is_written_out_is_a_wish),
         TEST(an_old_file_counts_only_when_most_members_have_it),
         TEST(an_edit_of_one_line_brings_back_no_other),

@@ -245,6 +245,66 @@ a_deployment_consents_by_its_job_and_never_by_a_boot(void **unused)
     }
 }
 
+static void
+stop_agent(unsigned i)
+{
+    lab.nodes[i].has_own_file = true;
+    lab_stop(&lab, i);
+    lab_run(&lab, 5000);
+    assert_false(lab.nodes[i].is_on);
+}
+
+static void
+only_a_restart_after_the_loss_consents(void **unused)
+{
+    enum { RESTARTS, STOPPED_BEFORE, REBOOTS, CRASHES, STARTS_LATE, WAYS };
+
+    (void)unused;
+    for (unsigned way = 0; way < WAYS; way++) {
+        begin(3, 1, SHIPPED);
+        let_lag(N2);
+        if (way == STOPPED_BEFORE) {
+            stop_agent(N3);
+        }
+        lab_power_off(&lab, N1);
+        lab_run(&lab, 10000);
+        if (way == CRASHES) {
+            lab.nodes[N3].has_own_file = true;
+            agent_die(&lab.nodes[N3], false);
+        } else if (way != STOPPED_BEFORE) {
+            stop_agent(N3);
+        }
+        if (way == REBOOTS) {
+            lab_power_off(&lab, N3);
+        }
+        lab_run(&lab, way == STARTS_LATE ? 300000 : 1000);
+        memcpy(lab.nodes[N3].config.declaration.primary, lab_address(&lab, N2), HA_ADDRESS_MAX);
+        lab_power_on(&lab, N3);
+        if (way == RESTARTS) {
+            (void)assert_takes_over(N2, CONSENT_DEPLOYMENT);
+        } else {
+            assert_waits(RULE_NEEDS_CONSENT);
+        }
+    }
+}
+
+/* The file still names the primary from before a switchover. */
+static void
+a_restart_for_another_line_is_no_consent(void **unused)
+{
+    (void)unused;
+    begin(3, 1, SHIPPED);
+    type_switchover(N2);
+    (void)assert_takes_over(N2, CONSENT_NONE);
+    let_lag(N1);
+    lab_power_off(&lab, N2);
+    lab_run(&lab, 10000);
+    stop_agent(N3);
+    set(N3, (struct policy){FAILOVER_DECLARED, SYNC_OFF, SMALL_LAG});
+    lab_power_on(&lab, N3);
+    assert_waits(RULE_NEEDS_CONSENT);
+}
+
 /* Whether the setting changes before the primary is lost or afterwards. */
 static void
 commits_keep_the_limits_under_which_they_were_made(void **unused)
@@ -381,6 +441,8 @@ main(void)
         TEST(a_person_need_not_wait_for_the_lease_but_a_schedule_is_no_person),
         TEST(a_command_that_waited_for_a_majority_is_no_consent),
         TEST(a_deployment_consents_by_its_job_and_never_by_a_boot),
+        TEST(only_a_restart_after_the_loss_consents),
+        TEST(a_restart_for_another_line_is_no_consent),
         TEST(commits_keep_the_limits_under_which_they_were_made),
         TEST(a_looser_setting_counts_for_the_commits_after_it),
         TEST(a_consent_does_not_cover_a_loss_that_has_grown),
