@@ -121,8 +121,12 @@ raft_node_propose(struct raft_node *node,
     if (local->bytes == NULL) {
         return HA_ENOMEM;
     }
-    local->len =
-        command_encode(command, command_level(command, &node->fsm.state), local->bytes, size);
+    /* After a start, the proposer remembers a later level than the log has applied. The form of
+     * the lower level would drop fields, such as the one that says that a command is no consent. */
+    const uint8_t applied = command_level(command, &node->fsm.state);
+    const bool is_ahead = command->type != COMMAND_FOUND && command->level > applied;
+
+    local->len = command_encode(command, is_ahead ? command->level : applied, local->bytes, size);
     if (local->len == 0) {
         return HA_EINVAL;
     }

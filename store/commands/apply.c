@@ -193,7 +193,7 @@ apply_environment(struct state *s, const struct command *c)
         if (!declaration_equals(&d, &s->declaration)) {
             next_generation(s, names_primary, m->address);
         }
-        if (s->level >= LEVEL_EDITS && names_primary && answers_loss) {
+        if (c->level >= LEVEL_EDITS && names_primary && answers_loss) {
             consent_give(s, CONSENT_DEPLOYMENT, m->address, d.primary);
         }
         s->declaration = d;

@@ -104,7 +104,12 @@ effect_propose(struct core *core, struct effect_list *fx, struct command *comman
            "the log takes this proposal for a new one");
     core->proposer.is_busy = true;
     core->proposer.command = *command;
-    effect_push(fx, EFFECT_PROPOSE)->propose = *command;
+    struct command *proposal = &effect_push(fx, EFFECT_PROPOSE)->propose;
+
+    *proposal = *command;
+    if (command->type != COMMAND_FOUND) {
+        proposal->level = core->state.level;
+    }
     return true;
 }
 

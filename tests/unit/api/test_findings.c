@@ -14,6 +14,7 @@
 #include "agent/api/findings/board.h"
 #include "agent/api/findings/findings.h"
 #include "agent/api/findings/verdict.h"
+#include "agent/core/io/outlook.h"
 #include "base/level.h"
 #include "tests/unit/core/core_scenes.h"
 
