@@ -30,13 +30,13 @@ jobs:
       volumes: [/tmp, /var/tmp]
     steps:
       - run: apt-get update && apt-get install -y ca-certificates git
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # earlier releases are built from their commits
           persist-credentials: false
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       # Other major versions of PostgreSQL, and rclone, come from conda-forge.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
@@ -48,12 +48,12 @@ jobs:
     container: debian:13 # the runner passes its Docker engine in
     steps:
       - run: apt-get update && apt-get install -y ca-certificates git docker-cli docker-buildx mkdocs mkdocs-material
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: mkdocs build
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: manual
           path: build-manual
@@ -61,7 +61,7 @@ jobs:
       - run: tools/make-release
       # An artifact would lose the modes of single files.
       - run: tar -c -f release.tar -C build-release .
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: release
           path: release.tar
@@ -86,7 +86,7 @@ jobs:
       REGISTRY: ${{ vars.IMAGE_REGISTRY }}
       PROCESSOR: ${{ matrix.processor }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - run: docker login "${REGISTRY:?set the variable IMAGE_REGISTRY}" -u "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
