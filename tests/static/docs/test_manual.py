@@ -69,6 +69,15 @@ def test_the_site_builds(site):
 
 
 @pytest.mark.default
+def test_each_state_machine_is_drawn(site):
+    sections = (site / "internals/machines.html").read_text().split("<h2")[1:]
+    assert sections
+    for section in sections:
+        cells = re.findall(r"<tr>\s*<td>.*</td>\s*<td>(.+)</td>", section)
+        assert section.count('class="move"') == len(", ".join(cells).split(", "))
+
+
+@pytest.mark.default
 def test_each_question_has_two_sentences_and_one_link():
     text = pathlib.Path(ROOT, "docs/questions.md").read_text()
     answers = re.findall(r"^### (.*)\n\n((?:.+\n)+)", text, re.M)

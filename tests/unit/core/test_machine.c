@@ -217,24 +217,22 @@ static void __attribute__((format(printf, 2, 3))) add(char text[TEXT_MAX], const
     va_end(args);
 }
 
-static bool
-has_many_moves(const struct machine_table *t, uint8_t s)
-{
-    return __builtin_popcount(t->rows[s].next & ~MACHINE_BIT(s)) > 4; /* for one line */
-}
+#define MOVES_A_ROW 4 /* more would not fit one line of the page */
 
 static void
 add_row(char text[TEXT_MAX], const struct machine_table *t, uint8_t s)
 {
     const struct machine_row *row = &t->rows[s];
-    const bool is_many = has_many_moves(t, s);
-    const char *comma = "";
+    unsigned n = 0;
 
-    add(text, "| %s | %s", row->name, is_many ? "see the drawing" : "");
-    for (uint8_t to = 0; to < t->n && !is_many; to++) {
+    add(text, "| %s | ", row->name);
+    for (uint8_t to = 0; to < t->n; to++) {
         if (to != s && (row->next & MACHINE_BIT(to)) != 0) {
-            add(text, "%s%s", comma, t->rows[to].name);
-            comma = ", ";
+            if (n == MOVES_A_ROW) {
+                add(text, " | | | |\n| %s | ", row->name);
+                n = 0;
+            }
+            add(text, "%s%s", n++ == 0 ? "" : ", ", t->rows[to].name);
         }
     }
     add(text, " | %s | ", WAITS[row->waits]);
@@ -248,23 +246,6 @@ add_row(char text[TEXT_MAX], const struct machine_table *t, uint8_t s)
     } else {
         add(text, "%g s | %s |\n", row->at_most_ms / 1000.0, t->rows[row->then].name);
     }
-}
-
-static void
-draw(char text[TEXT_MAX], const struct machine_table *t)
-{
-    add(text, "\n```mermaid\nstateDiagram-v2\n");
-    for (uint8_t s = 0; s < t->n; s++) {
-        add(text, "    s%u: %s\n", s, t->rows[s].name);
-    }
-    for (uint8_t s = 0; s < t->n; s++) {
-        for (uint8_t to = 0; to < t->n; to++) {
-            if (to != s && (t->rows[s].next & MACHINE_BIT(to)) != 0) {
-                add(text, "    s%u --> s%u\n", s, to);
-            }
-        }
-    }
-    add(text, "```\n");
 }
 
 static void
@@ -290,7 +271,6 @@ render(char text[TEXT_MAX])
         for (uint8_t s = 0; s < t->n; s++) {
             add_row(text, t, s);
         }
-        draw(text, t);
     }
 }
 

@@ -25,6 +25,7 @@ names_in_nav: dict[str, str] = {}
 HERE = Path(__file__).parent
 # MkDocs loads a hook without putting its folder on the path of modules.
 passages = SimpleNamespace(**runpy.run_path(str(HERE / "passages.py")))
+diagrams = SimpleNamespace(**runpy.run_path(str(HERE / "diagrams.py")))
 
 
 def on_files(files: Any, config: Any) -> None:
@@ -47,6 +48,7 @@ def on_nav(nav: Any, files: Any, **_: Any) -> None:
 def on_page_markdown(markdown: str, page: Any, files: Any, **_: Any) -> str:
     """Links are written for a git host. One to a file that the site lacks becomes text."""
     names = {file.abs_src_path: file.src_uri for file in files}
+    markdown = diagrams.with_drawings(markdown)
 
     def relink(link: re.Match[str]) -> str:
         mark, text, path, anchor = link.groups()
