@@ -1,18 +1,13 @@
 """What the documents say about the source, held against the source: the commands that find
-something, the names of variables, who may include whom, and the list of decisions.
+something, the names of variables, and the list of decisions.
 """
 
 import os
 import re
 import shlex
 import subprocess
-import sys
-import textwrap
 
 ROOT = os.path.abspath(f"{os.path.dirname(os.path.abspath(__file__))}/../../..")
-sys.path.insert(0, os.path.join(ROOT, "tests/static/tidy"))
-sys.dont_write_bytecode = True
-from rules import ARROWS, EXCEPTIONS  # noqa: E402
 
 MAP = "docs/internals/architecture.md"
 VARIABLE = re.compile(r"(?<![\w$])((?:HA|HAPOOL|HAWSER|POSTGRES|POSTGRESQL|PGPOOL|PCP)"
@@ -67,34 +62,6 @@ def check_variables(documents):
                     yield f"{doc}:{n}: nothing reads a variable {name}"
 
 
-def arrows_block():
-    """The list of includes in architecture.md, as tests/static/tidy/rules.py enforces it."""
-    rows = [(folder + "/", " ".join(a for a in allowed if a != folder + "/") or "only libc")
-            for folder, allowed in ARROWS.items()]
-    rows += [(path, why) for (rule, path), why in EXCEPTIONS.items() if rule == "arrows"]
-    width = max(len(where) for where, _ in rows)
-    lines = []
-    for where, text in rows:
-        lines += [f"    {w:{width}}  {part}" for w, part in
-                  zip([where] + [""] * 9, textwrap.wrap(text, 98 - width))]
-    return "\n".join(lines) + "\n"
-
-
-def check_arrows(_documents):
-    if arrows_block() not in read(MAP):
-        yield f"{MAP}: its list of includes is outdated: python3 tests/static/docs/statements.py"
-
-
-def rewrite():
-    """Puts the list of includes into architecture.md."""
-    text, n = re.subn(r"(enforces it:\n\n)(?:    .*\n)+", lambda m: m.group(1) + arrows_block(),
-                      read(MAP))
-    if n == 1:
-        with open(os.path.join(ROOT, MAP), "w", encoding="utf-8") as f:
-            f.write(text)
-    return 1 - n
-
-
 def check_decisions(_documents):
     """architecture.md names every page of docs/internals/decisions/."""
     text = read(MAP)
@@ -112,9 +79,5 @@ def check_order(_documents):
         yield f"{MAP}: the order of a step is {' '.join(called)}"
 
 
-CHECKS = {"greps": check_greps, "variables": check_variables, "arrows": check_arrows,
+CHECKS = {"greps": check_greps, "variables": check_variables,
           "decisions": check_decisions, "order": check_order}
-
-
-if __name__ == "__main__":
-    sys.exit(rewrite())

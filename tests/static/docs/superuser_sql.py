@@ -18,7 +18,6 @@ ADVISING = ("agent/core", "agent/api", "tools/hactl/status", "tools/hactl/verbs.
             "tools/hactl/import/import.c")
 # The application's own role runs these, or they are shown as what a client sends.
 OF_CLIENTS = {
-    ("docs/guide/connections.md", "SELECT pg_is_in_recovery()"),
     ("docs/guide/fresh-reads.md", "SELECT pg_is_in_recovery()"),
     ("docs/install/migrating.md", "SELECT pg_is_in_recovery()"),
     ("docs/install/migasfree.md",

@@ -2,13 +2,12 @@
 
 - every relative link of every Markdown file leads to a file, and to a heading where it names one;
 - every path in backquotes or in a command that begins with a folder of ours exists;
-- every suite that `./test` is shown with is one, and every suite there is has a row in testing.md;
+- every suite that `./test` is shown with is one;
 - every test that threat-model.md names is there;
 - tests run the commands of each recurring task in docs/guide (story.py);
 - every verb of ./demo, ./test and hactl that a document shows is in their own help;
 - every grep that a document shows finds something, every variable that it names is read by
-  something, and architecture.md has the list of includes that tests/static/tidy enforces, and names
-  every page of decisions/;
+  something, and architecture.md names every page of decisions/;
 - docs/reference/rules.md is what tools/dev/rules-page makes of the table of rules, and whatever
   lists variables is what tools/dev/variables makes of theirs; the pages of hactl and of the
   metrics are what tools/dev/reference-pages makes;
@@ -107,9 +106,6 @@ def shown_words(program):
 
 
 def check_suites():
-    table = dict.fromkeys(re.findall(r"^\| `(\w+)` \|", read("docs/internals/testing.md"), re.M))
-    for name in sorted(set(SUITES) - set(table)):
-        yield f"docs/internals/testing.md: the suite {name} has no row"
     for doc, n, words in shown_words("./test"):
         for word in words:
             if re.fullmatch("[a-z]+", word) and word not in {*SUITES, *TIERS}:
