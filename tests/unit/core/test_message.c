@@ -37,7 +37,7 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
 
 /* Where a message has grown since: the file of what is written today. */
 static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
-    [MESSAGE_STATUS] = "message_status_23",
+    [MESSAGE_STATUS] = "message_status_22",
     [MESSAGE_LEASE_REQUEST] = "message_lease_request_2",
 };
 
