@@ -121,7 +121,7 @@ def test_the_packages_are_those_of_the_distributions_postgresql(tmp_path, instal
         "apt-cache": 'case $2 in postgresql) echo "  Depends: postgresql-16" ;; '
                      f'{known}) echo "Package: $2" ;; esac'}).stderr
     assert f" postgresql-server-dev-{major} " in said
-    assert set(re.findall(r"postgresql-[a-z-]*([0-9A-Z]+)", said)) == {str(major)}
+    assert set(re.findall(r"postgresql-(?:[a-z]\w*-)*([0-9A-Z]+)", said)) == {str(major)}
     assert ("docker-cli" in said) == ("docker-cli" in known)
 
 
