@@ -97,8 +97,8 @@ HEALTHCHECK --interval=10s --timeout=30s --start-period=120s --retries=6 \
 # its guardian has sent the death certificate, which tini would not wait for.
 ENTRYPOINT ["/usr/lib/hawser/hainit"]
 CMD ["/usr/sbin/haagent"]
-# By hawser.hadeploy, deploy/hawser finds an image that can read its files.
-LABEL hawser.hadeploy="1" \
+# By hawser.hadeploy, deploy/hawser finds the hadeploy of its release.
+LABEL hawser.hadeploy="0.5" \
       org.opencontainers.image.title="hawser-database" \
       org.opencontainers.image.description="PostgreSQL with Hawser's agent" \
       org.opencontainers.image.base.name="${BASE}" \

@@ -3,17 +3,14 @@
 #
 # The Docker config STACK_unproven exists until then, so an interrupted deployment goes on when it is repeated.
 # A stack that `init` has not prepared is deployed as it always was.
-# shellcheck disable=SC2154
+# shellcheck source=deploy/common.sh
+. "${BASH_SOURCE[0]%/*}/common.sh"
 
 READY_SECONDS=120
 
-is_unproven() {
-    [ "$(docker config ls --filter "label=hawser.unproven=$STACK" --format '{{.Name}}' 2>/dev/null)" = \
-        "${STACK}_unproven" ]
-}
 mark_unproven() {
-    STACK=$stack is_unproven ||
-        docker config create --label "hawser.unproven=$stack" "${stack}_unproven" - <<<yes >/dev/null
+    docker config inspect "${STACK}_unproven" >/dev/null 2>&1 ||
+        docker config create --label "hawser.unproven=$STACK" "${STACK}_unproven" - <<<yes >/dev/null
 }
 
 # The agents begin both jobs by themselves. A job is asked for too, because one that has failed waits long.
@@ -44,12 +41,13 @@ prove_notifications() {
     say "the test message was delivered"
 }
 
+# $1: the number of voters.
 prove_first_deployment() {
     local until=$((SECONDS + READY_SECONDS))
     # A standby cluster makes no backups, so its proofs wait for the first deployment after its promotion.
-    [ "${seen[site.role]:-}" != standby ] && is_unproven || return 0
+    [ "${seen[site.role]:-}" != standby ] || return 0
     doing "waiting for the standbys' copies"
-    until see_status || [[ $SECONDS -ge $until || $(count "$PRIMARY_IP" "$REPLICAS_IP" "${WITNESS_IPS:-}") -lt 3 ]]; do
+    until see_status || [[ $SECONDS -ge $until || $1 -lt 3 ]]; do
         meanwhile 1
     done
     [ -z "${HA_BACKUP:-}" ] || prove_backups

@@ -2,9 +2,9 @@
 # Part of deploy/hawser: the two questions of `init`, where backups go and who is told, and the trials of the answers.
 #
 # The name of a secret has a sum of its value, so another answer never replaces or reuses an earlier one.
-# shellcheck disable=SC2154,SC2034
+# shellcheck source=deploy/common.sh
+. "${BASH_SOURCE[0]%/*}/common.sh"
 
-backup='' backup_key='' s3_endpoint='' s3_region='' notify=''
 receivers='' # their URLs
 made_key=''  # the file of a key for SFTP, until a secret has it
 declare -A wanted_secrets=() # name -> value
@@ -12,7 +12,10 @@ declare -A wanted_secrets=() # name -> value
 WITH_SECRETS='for f in /run/secrets/env/*; do [ ! -f "$f" ] || export "${f##*/}=$(cat "$f")"; done; exec "$@"'
 SFTP_URL='^sftp://([^@/]+)@(\[[^]/]+\]|[^:/]+)(:([0-9]+))?/'
 
-secret_for() { echo "${stack}_$1_$(printf %s "$2" | salted_sum)"; }
+# A secret's name shows in logs, so the Swarm's random ID keeps it from confirming a guess.
+secret_for() {
+    echo "${STACK}_$1_$({ docker info --format '{{.Swarm.Cluster.ID}}'; printf %s "$2"; } | sha256sum | cut -c 1-12)"
+}
 
 # Prints the file of the flag $1, which is named $2.
 read_answer_file() {
@@ -22,20 +25,20 @@ read_answer_file() {
 
 ask_for_repository() {
     local places="sftp://USER@HOST/PATH, s3://BUCKET/PATH, a /DIRECTORY that all nodes share, or none"
-    backup=${backup:-$(peek HA_BACKUP)}
+    option[backup]=${option[backup]:-$(peek HA_BACKUP)}
     ask_user backup "Where do backups go: $places?" "--backup $places"
-    backup=${backup%/}
-    [[ $backup != *[[:space:]\"\'\#\$,]* ]] || die "--backup: allowed: no blank, comma, quote, # or \$"
-    case $backup in
+    option[backup]=${option[backup]%/}
+    [[ ${option[backup]} != *[[:space:]\"\'\#\$,]* ]] || die "--backup: allowed: no blank, comma, quote, # or \$"
+    case ${option[backup]} in
     '' | none | /*) ;;
-    sftp://*) [[ $backup =~ $SFTP_URL && ${BASH_REMATCH[1]} != *:* && ${BASH_REMATCH[2]} != -* ]] ||
+    sftp://*) [[ ${option[backup]} =~ $SFTP_URL && ${BASH_REMATCH[1]} != *:* && ${BASH_REMATCH[2]} != -* ]] ||
         die "--backup: allowed: sftp://USER@HOST/PATH or sftp://USER@HOST:PORT/PATH, without a password" ;;
     s3://?*)
-        s3_endpoint=${s3_endpoint:-$(peek PGBACKREST_REPO1_S3_ENDPOINT)}
-        s3_region=${s3_region:-$(peek PGBACKREST_REPO1_S3_REGION)}
+        option[s3_endpoint]=${option[s3_endpoint]:-$(peek PGBACKREST_REPO1_S3_ENDPOINT)}
+        option[s3_region]=${option[s3_region]:-$(peek PGBACKREST_REPO1_S3_REGION)}
         ask_user s3_endpoint "Its server, such as s3.eu-central-1.amazonaws.com?" "--s3-endpoint HOST"
         ask_user s3_region "Its region, such as eu-central-1?" "--s3-region NAME"
-        [[ $s3_endpoint$s3_region =~ ^[][A-Za-z0-9_.:/-]*$ ]] ||
+        [[ ${option[s3_endpoint]}${option[s3_region]} =~ ^[][A-Za-z0-9_.:/-]*$ ]] ||
             die "--s3-endpoint, --s3-region: allowed: a host, and a name"
         ask_user backup_key "A file with the key's ID in its first line, and its secret in the second?" \
             "--backup-key FILE"
@@ -46,11 +49,11 @@ ask_for_repository() {
 
 # A URL has a token, so no message repeats the answer.
 read_receivers() {
-    case $notify in
+    case ${option[notify]} in
     none) ;;
-    *://*) receivers=$notify ;;
+    *://*) receivers=${option[notify]} ;;
     *)
-        receivers=$(read_answer_file "--notify: allowed: a URL, none, or a file of URLs" "$notify")
+        receivers=$(read_answer_file "--notify: allowed: a URL, none, or a file of URLs" "${option[notify]}")
         [[ $receivers = *://* ]] || die "--notify: that file has no URL"
         ;;
     esac
@@ -60,7 +63,7 @@ name_of_receivers() { [ -z "$receivers" ] || secret_for notify "$receivers"; }
 ask_for_receivers() {
     ask_user notify "Who is told of problems: a URL of ntfy, a chat or mail (docs/guide/notifications.md), or none?" \
         "--notify URL, a FILE of URLs, or none"
-    [ -z "$notify" ] || read_receivers
+    [ -z "${option[notify]}" ] || read_receivers
 }
 
 put_receivers() {
@@ -79,20 +82,19 @@ put_repository_secrets() {
         list+=${list:+,}PGBACKREST_REPO1_$1=$name
         shift 2
     done
-    sed -i -E '/^\s*(export\s+)?HAWSER_SECRETS\s*=/d' "$draft"
-    put HAWSER_SECRETS "$list"
+    replace_line HAWSER_SECRETS "$list"
 }
 
 put_s3() {
     local key
-    key=$(read_answer_file --backup-key "$backup_key" | awk NF)
+    key=$(read_answer_file --backup-key "${option[backup_key]}" | awk NF)
     [[ $key =~ ^[[:blank:]]*([^[:space:]]+)[[:blank:]]*$'\n'[[:blank:]]*([^[:space:]]+)[[:blank:]]*$ ]] ||
-        die "--backup-key $backup_key: allowed: two lines, with the key's ID and with its secret"
+        die "--backup-key ${option[backup_key]}: allowed: two lines, with the key's ID and with its secret"
     put_repository_secrets S3_KEY "${BASH_REMATCH[1]}" S3_KEY_SECRET "${BASH_REMATCH[2]}"
-    put PGBACKREST_REPO1_S3_ENDPOINT "${s3_endpoint#https://}"
-    put PGBACKREST_REPO1_S3_REGION "$s3_region"
+    put PGBACKREST_REPO1_S3_ENDPOINT "${option[s3_endpoint]#https://}"
+    put PGBACKREST_REPO1_S3_REGION "${option[s3_region]}"
     # Other servers seldom have a name for each bucket.
-    [[ $s3_endpoint = *.amazonaws.com ]] || put PGBACKREST_REPO1_S3_URI_STYLE path
+    [[ ${option[s3_endpoint]} = *.amazonaws.com ]] || put PGBACKREST_REPO1_S3_URI_STYLE path
 }
 
 # pgBackRest's library asks for the kinds of keys in this order, and the pin must be of the one that it gets.
@@ -112,31 +114,33 @@ pin_host_key() {
 }
 
 put_sftp() {
-    [[ $backup =~ $SFTP_URL ]]
+    [[ ${option[backup]} =~ $SFTP_URL ]]
     local account=${BASH_REMATCH[1]} host=${BASH_REMATCH[2]} port=${BASH_REMATCH[4]:-22} key
     host=${host#[} host=${host%]}
     [ -n "$(peek PGBACKREST_REPO1_SFTP_HOST_FINGERPRINT)" ] || pin_host_key "$host" "$port"
-    if [ -z "$backup_key" ]; then
-        made_key=$(dirname "$env_file")/backup-key backup_key=$made_key
-        [[ -e $made_key || -e $made_key.pub ]] || ssh-keygen -q -t ed25519 -N '' -C "hawser $stack" -f "$made_key"
+    if [ -z "${option[backup_key]}" ]; then
+        made_key=${option[env_directory]}/backup-key option[backup_key]=$made_key
+        [[ -e $made_key || -e $made_key.pub ]] || ssh-keygen -q -t ed25519 -N '' -C "hawser $STACK" -f "$made_key"
         # The comment tells the key of an interrupted init from a user's file, which must not be removed.
-        [[ -f $made_key.pub && $(<"$made_key.pub") = *" hawser $stack" ]] ||
+        [[ -f $made_key.pub && $(<"$made_key.pub") = *" hawser $STACK" ]] ||
             die "$made_key or its .pub exists, and init has not made it; name your key with --backup-key, or move it"
         say "$account@$host must admit this key: $(<"$made_key.pub")"
         say "from another terminal, this installs it: ssh-copy-id -f -s -i $made_key -p $port $account@$host"
         doing ''
         ! [[ -t 0 && -t 2 ]] || read -r -p "Press Enter when it is installed. " _
     fi
-    key=$(read_answer_file --backup-key "$backup_key")
+    key=$(read_answer_file --backup-key "${option[backup_key]}")
     (umask 077 && echo "$key" >"$scratch/key" && ssh-keygen -y -P '' -f "$scratch/key") >/dev/null 2>&1 ||
-        die "--backup-key $backup_key: allowed: a private key of SSH without a passphrase"
+        die "--backup-key ${option[backup_key]}: allowed: a private key of SSH without a passphrase"
     put_repository_secrets SFTP_PRIVATE_KEY_FILE "$key"$'\n'
 }
 
+remove_made_key() { [ -z "$made_key" ] || rm -f "$made_key" "$made_key.pub"; }
+
 put_repository() {
-    [ "$backup" != none ] || return 0
-    put HA_BACKUP "$backup"
-    case $backup in
+    [ "${option[backup]}" != none ] || return 0
+    put HA_BACKUP "${option[backup]}"
+    case ${option[backup]} in
     s3://*) put_s3 ;;
     sftp://*) put_sftp ;;
     esac
@@ -157,18 +161,18 @@ try_receivers() {
     doing "sending a test message"
     for name in "${!extra[@]}"; do [[ ${name,,} != *_proxy ]] || proxies+=("$name=${extra[$name]}"); done
     { printf '%s\0' "STACK=$STACK" "${proxies[@]}" ''; echo "$receivers"; } |
-        docker run --rm -i --log-driver none --entrypoint "$HADEPLOY" "$HAWSER_DATABASE_IMAGE" receivers ||
+        docker run --rm -i --log-driver none --entrypoint "$HADEPLOY" "$reader" receivers ||
         die "--notify: a receiver does not work, and nothing was deployed. Correct that, and repeat this command"
 }
 
 # The options of `docker service create` with which a task reaches the repository as the servers do.
 find_repository_options() {
-    local name item
+    local name item secrets=${HAWSER_SECRETS:-}
     options=(--user 999:999 --read-only --mount "type=tmpfs,target=/tmp" --env PGBACKREST_IO_TIMEOUT=10)
     [[ $HA_BACKUP != /* || ${extra[PGBACKREST_REPO1_TYPE]:-} = @(azure|gcs|sftp) ]] ||
         options+=(--mount "type=bind,source=$HA_BACKUP,target=$HA_BACKUP")
     for name in "${!extra[@]}"; do options+=(--env "$name=${extra[$name]}"); done
-    for item in $(sorted "${HAWSER_SECRETS:-}"); do
+    for item in ${secrets//,/ }; do
         name=${item%%=*}
         if [[ $name = *_FILE ]]; then options+=(--env "$name=/run/secrets/$name"); else name=env/$name; fi
         options+=(--secret "source=${item#*=},target=$name,uid=999,mode=0400")
@@ -177,21 +181,18 @@ find_repository_options() {
 
 # Each node looks for the file that the one before has left, so all must see the same repository.
 try_repository() {
-    local node name nodes options found=- left n=0 token=$RANDOM$RANDOM
+    local node said nodes options found=- left n=0 token=$RANDOM$RANDOM
     create_wanted_secrets
     [ -n "${HA_BACKUP:-}" ] || return 0
     find_repository_options
-    read -r -a nodes <<<"$(nodes | awk 'tolower($3) != "false" {print $1}' | xargs)"
+    read -r -a nodes <<<"$DATABASE_NODES"
     for node in "${nodes[@]}"; do
         doing "trying the repository from $node"
-        n=$((n + 1)) name=${STACK}_check_$$_repository_$n left=$token-$n
+        n=$((n + 1)) left=$token-$n
         [ "$n" -lt ${#nodes[@]} ] || left=-
-        trials+=(["$name"]="--backup $HA_BACKUP, from $node")
-        create_task --name "$name" \
-            --log-driver json-file --constraint "node.hostname==$node" "${options[@]}" --entrypoint sh \
+        said=$(try_in_task "repository_$n" --constraint "node.hostname==$node" "${options[@]}" --entrypoint sh \
             "$HAWSER_DATABASE_IMAGE" -c "$WITH_SECRETS" sh /usr/lib/hawser/habackup --repository "$HA_BACKUP" \
-            try "$found" "$left" >/dev/null || no_answer
-        wait_for_trials fault
+            try "$found" "$left") || fault "--backup $HA_BACKUP, from $node: ${said:-no task ran there}"
         [ "$n_faults" -eq 0 ] || refuse_repository
         found=$left
     done

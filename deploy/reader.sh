@@ -1,78 +1,13 @@
 # shellcheck shell=bash
-# Part of deploy/hawser: running hadeploy (tools/hadeploy) from the database image. It reads and checks the
-# files of variables, finds the members and their tags, and picks values out of hactl's JSON.
-# shellcheck disable=SC2154,SC2034
+# Part of deploy/hawser: running hadeploy, answering its questions and taking its steps
+# (tools/hadeploy/records.h).
+# shellcheck source=deploy/common.sh
+. "${BASH_SOURCE[0]%/*}/common.sh"
 
 HADEPLOY=/usr/lib/hawser/hadeploy
-reader='' # an image that has it
-twin=''   # a member's container of that image on this node
-# By variable: the file and line that gave it its value; for all that hawser.env may set, the stack's default.
-declare -A set_in=() preset=()
-declare -A seen=() # of hactl status --json
-tags=()
-
-# Runs `env -i $2...` in the twin, with the file $1 as input: a new container takes many times as long. It fails
-# if nothing was printed, for the twin may have ended; otherwise it sets `twin_status`.
-in_twin() {
-    local out=$scratch/twin-$BASHPID
-    twin_status=0
-    [ -n "$twin" ] || return 1
-    docker exec -i "$twin" env -i "${@:2}" <"$1" >"$out" 2>"$out.err" || twin_status=$?
-    [[ (-s $out || $twin_status = [03]) && $twin_status -lt 125 ]] && cat "$out" && cat "$out.err" >&2
-}
-
-# Runs hadeploy $1 with the variables $2... besides the exported ones, and with the standard input.
-ask_reader() {
-    local kind text
-    { env -0; printf '%s\0' "${@:2}" ''; cat; } >"$scratch/question"
-    { in_twin "$scratch/question" $HADEPLOY "$1" >"$scratch/answer" && [ "$twin_status" -eq 0 ]; } ||
-        docker run --rm -i --network none --log-driver none --entrypoint $HADEPLOY "$reader" "$1" \
-            <"$scratch/question" >"$scratch/answer" 2>"$scratch/complaint" || return
-    while IFS= read -r -d '' text; do
-        kind=${text%% *} text=${text#* }
-        case $kind in
-        set) export "${text?}" ;;
-        place) set_in[${text%%=*}]=${text#*=} ;;
-        preset) preset[${text%%=*}]=${text#*=} ;;
-        extra) extra[${text%%=*}]=${text#*=} ;;
-        seen) seen[${text%%=*}]=${text#*=} ;;
-        swarm) swarm[${text%%=*}]+=${swarm[${text%%=*}]:+$'\n'}${text#*=} ;;
-        kept) kept+=$text$'\n' ;;
-        label) tags+=("$text") ;;
-        port) new_ports+=("$text") ;;
-        gateway) gateway=$text ;;
-        note) say "note: $text" >&2 ;;
-        # Only a deployment asks for `labels`. No other verb is held up by members that are outdated.
-        die) if [ "$1" = members ]; then warn "$text"; else die "$text"; fi ;;
-        say | fault) "$kind" "$text" ;;
-        esac
-    done <"$scratch/answer"
-}
-no_reading() { die "$HADEPLOY of the image $reader fails: $(cat "$scratch/complaint")"; }
-
-# The value of $1 at a glance, unchecked: the image's name is needed before anything can be run from it.
-peek() {
-    local value
-    value=$(cat "$scratch/env" <(echo) "$scratch/env.py" | tr -d '\0' | tr '\r' '\n' | LC_ALL=C sed -nE \
-        "s/^[^[:alnum:]_#]*(export\s+)?$1\s*=\s*[\"']?([^\"'#]*[^\"'#[:space:]]).*/\2/p" | tail -n 1)
-    # What the caller's environment has comes before hawser.env, and an env.py before both.
-    if grep -aqE "^[^#]*\b$1\s*=" "$scratch/env.py"; then echo "$value"; else echo "${!1:-$value}"; fi
-}
-
-# The image of 0.1.0 has no hadeploy. For the way back to it, that of the running stack serves, or of the
-# stack before, or the newest one on this manager.
-other_images() {
-    [ -n "$lost" ] || docker service inspect --format '{{.Spec.TaskTemplate.ContainerSpec.Image}}
-        {{with .PreviousSpec}}{{.TaskTemplate.ContainerSpec.Image}}{{end}}' "$1_database" || true
-    docker image ls -q --filter label=hawser.hadeploy || true
-} 2>/dev/null
-
-read_with() {
-    reader=$1
-    { [ -n "$twin" ] || docker image inspect "$reader" >/dev/null 2>&1; } &&
-        ask_reader files "env_file=$env_file" "env_py=$env_py" "env_size=$(wc -c <"$scratch/env")" "gateway=$gateway" \
-            "services=$services" < <(cat "$scratch/env"; printf '\0'; cat "$scratch/env.py")
-}
+PROTOCOL=0.5
+twin=''   # a member's container of the reader's image on this node
+asking=() # the processes that answer questions
 
 # The limit is that of hadeploy. A dump that was named by mistake is not copied first.
 copy_within_limit() {
@@ -80,72 +15,194 @@ copy_within_limit() {
     [ "$(wc -c <"$2")" -le $((2 ** 20)) ] || die "$1: too big; allowed: 1 MB"
 }
 
+# Once, because each may be a pipe. $1 stands in for hawser.env.
 read_files() {
-    local image name stack services=''
-    doing "reading ${env_file##*/}"
-    [ -r "$env_file" ] || die "--env $env_file: not readable"
-    [ -r "${env_py:-/dev/null}" ] || die "--env-py $env_py: not readable"
-    [ ! -d "$env_file" ] || die "--env $env_file: a directory; allowed: a file such as hawser.env"
+    local file=${1:-${option[env_file]}} env_py=${option[env_py]:-/dev/null}
+    doing "reading ${option[env_file]##*/}"
+    [ -r "$file" ] || die "--env $file: not readable"
+    [ -r "$env_py" ] || die "--env-py $env_py: not readable"
+    [ ! -d "$file" ] || die "--env $file: a directory; allowed: a file such as hawser.env"
     [ ! -d "$env_py" ] || die "--env-py $env_py: a directory; allowed: a file such as env.py"
-    copy_within_limit "$env_file" "$scratch/env"
-    copy_within_limit "${env_py:-/dev/null}" "$scratch/env.py"
-    image=$(peek HAWSER_DATABASE_IMAGE) image=${image:-hawser-database}
-    ! contains "${words[0]}" deploy check rotate secrets distribute || pull "$image" || true
-    stack=$(peek STACK) stack=${stack:-hawser}
-    twin=$(docker ps --filter "ancestor=$image" --filter "name=/${stack}_database\\." --format '{{.ID}}' 2>/dev/null) || true
+    copy_within_limit "$file" "$facts/env"
+    copy_within_limit "$env_py" "$facts/env.py"
+    ln -sf "$here"/{{stack,declare,witness,pgbouncer,haproxy,own-pki}.yml,haproxy.cfg,starting-settings} "$facts"
+}
+
+# The value of $1 at a glance, or $2: the image's name is needed before anything can be run from it. What the
+# caller's environment has comes before hawser.env, and an env.py before both.
+peek() {
+    local value
+    value=$({ cat "$facts/env"; echo; grep -z "^$1=" "$scratch/environment" || true; echo; cat "$facts/env.py"; } |
+        tr -s '\0\r' '\n' | LC_ALL=C sed -nE \
+        "s/^[^[:alnum:]_#]*(export\s+)?$1\s*=\s*[\"']?([^\"'#]*[^\"'#[:space:]]).*/\2/p")
+    value=${value##*$'\n'}
+    echo "${value:-${2:-}}"
+}
+
+# ---- the hadeploy of this release, whichever image is deployed ----
+
+find_twin() {
+    twin=$(docker ps --filter "ancestor=$reader" --filter 'name=_database\.' --format '{{.ID}}' 2>/dev/null) || true
     twin=${twin%%$'\n'*}
-    [ -n "$lost" ] || services=$(docker service ls --format '{{.Name}}' 2>/dev/null) || true # prepare says why
-    export PRIMARY_IP=${PRIMARY_IP:-} READER_IPS=${READER_IPS:-}
-    ! read_with "$image" || return 0
-    twin=''
-    for name in $(other_images "$stack"); do
-        ! read_with "$name" || return 0
+}
+
+# $1: the image that the file names.
+find_reader() {
+    local image
+    for image in ${option[has_release]:+"${option[image_of_database]}"} "$1"; do
+        [ "$(docker image inspect --format '{{index .Config.Labels "hawser.hadeploy"}}' "$image")" = "$PROTOCOL" ] || continue
+        reader=$image
+        break
     done
-    reader=''
-    if contains "${words[0]}" deploy check rotate secrets distribute; then
-        need_manager
-        [ ! -s "$scratch/complaint" ] || cat "$scratch/complaint" >&2
-        die "HAWSER_DATABASE_IMAGE=$image: no such image, or one of 0.1.0, and this manager has no other one to" \
-            "read $env_file with. In the release files, '$(me distribute)' loads it; docs/install/swarm.md," \
-            "step 2, builds it. Or use the deploy directory of 0.1.0"
+    [ -n "$reader" ] || reader=$(docker image ls -q --no-trunc --filter "label=hawser.hadeploy=$PROTOCOL" | sed -n 1p)
+    [ -n "$reader" ] && find_twin
+} 2>/dev/null
+
+named_image() { peek HAWSER_DATABASE_IMAGE "${option[image_of_database]}"; }
+
+need_reader() {
+    local image
+    [ -z "$reader" ] || return 0
+    image=$(named_image)
+    ! find_reader "$image" || return 0
+    need_manager
+    if [ -n "${option[has_release]}" ]; then load_release >&2; else docker pull --quiet "$image" &>/dev/null || true; fi
+    find_reader "$image" ||
+        die "HAWSER_DATABASE_IMAGE=$image: no such image, or one of another release, and this manager has no other" \
+            "one to read ${option[env_file]} with. docs/install/swarm.md, step 2, builds it. Or use the deploy" \
+            "directory of that image's release"
+}
+
+# Runs $2... with the file $1 as input, in the twin if there is one: a new container takes many times as long. The
+# twin may have ended, which shows in that nothing is printed. Leading arguments NAME=value are its environment.
+in_reader() {
+    local input=$1 out=$scratch/twin-$BASHPID status=0 options=(--network none) variables=()
+    shift
+    if [ -n "$twin" ]; then
+        docker exec -i "$twin" env -i "$@" <"$input" >"$out" 2>"$out.err" || status=$?
+        if [[ (-s $out || $status = [03]) && $status -lt 125 ]]; then
+            cat "$out"
+            [ ! -s "$out.err" ] || cat "$out.err" >&2
+            return "$status"
+        fi
     fi
-    # Who asks for the state, or moves the primary away, is not held up by that.
-    say "note: no image here has $HADEPLOY, so $env_file is not checked" >&2
-    for name in STACK HAWSER_DATABASE_IMAGE {PRIMARY,REPLICAS}_IP {WITNESS,READER}_IPS OPERATOR_SECRET \
-        HA_HTTP_{PORT,TLS,CLIENT_CERT}; do
-        export "$name=$(peek "$name")"
+    while [[ $1 = *=* ]]; do
+        variables+=(-e "$1") options=() # only hactl has some, and it needs a network
+        shift
+    done
+    docker run --rm -i --log-driver none "${options[@]}" "${variables[@]}" --entrypoint "$1" \
+        "${reader:-$HAWSER_DATABASE_IMAGE}" "${@:2}" <"$input"
+}
+
+# ---- a conversation ----
+
+# $1: the file with the environment. $2: the directory with the parts. Then more variables.
+write_input() (
+    local key file files=()
+    cat "$1"
+    for key in "${!option[@]}"; do printf '%s=%s\0' "$key" "${option[$key]}"; done
+    printf 'now=%(%s)T\0' -1
+    printf '%s\0' "protocol=$PROTOCOL" "${@:3}" ''
+    cd "$2" || exit
+    shopt -s globstar
+    for file in **; do [ ! -f "$file" ] || files+=("$file"); done
+    stat -L --printf '%n\0%s\0%a\0' -- "${files[@]}"
+    printf '\0'
+    cat -- "${files[@]}"
+)
+
+# $1: the verb of hadeploy; the other arguments are those of write_input.
+# shellcheck disable=SC2034 # the other parts read `seen`
+consult() {
+    local record records text words=() keys=()
+    write_input "${@:2}" >"$scratch/input"
+    in_reader "$scratch/input" "$HADEPLOY" "$1" >"$scratch/records" 2>"$scratch/complaint" ||
+        die "$HADEPLOY of the image $reader fails: $(<"$scratch/complaint")"
+    mapfile -d '' records <"$scratch/records"
+    for record in "${records[@]}"; do
+        text=${record#* }
+        case ${record%% *} in
+        word) words+=("$text") ;;
+        step) "${words[@]}"; words=() ;;
+        ask)
+            "${words[@]}" >"$facts/answers/$text" 2>"$facts/answers/$text.complaint" </dev/null &
+            asking+=($!) keys+=("$text") words=()
+            ;;
+        set) export "${text?}" ;;
+        place) set_in[${text%%=*}]=${text#*=} ;;
+        extra) extra[${text%%=*}]=${text#*=} ;;
+        seen) seen[${text%%=*}]=${text#*=} ;;
+        swarm) swarm[${text%%=*}]+=${swarm[${text%%=*}]:+$'\n'}${text#*=} ;;
+        print) printf '%s\n' "$text" ;;
+        complain) printf '%s\n' "$text" >&2 ;;
+        note) say "note: $text" >&2 ;;
+        say | warn | fault | die | doing) "${record%% *}" "$text" ;;
+        esac
+    done
+    [ ${#keys[@]} -gt 0 ] || return 0
+    collect_answers "${keys[@]}"
+    consult "$@"
+}
+
+collect_answers() {
+    local key status
+    for key; do
+        status=0
+        wait "${asking[0]}" || status=$?
+        asking=("${asking[@]:1}")
+        echo "$status" >"$facts/answers/$key.status"
     done
 }
 
-# PRIMARY_IP and REPLICAS_IP, from one another and from the names of nodes. For a deployment also
-# HA_NODE_LABELS, which only the job `declare` gets: a label that changes restarts no database.
-find_members() {
-    local known labels='' verb=members
-    [ -n "$reader" ] || return 0
-    ! deploys || verb=labels
-    known=$(nodes) || die "Swarm does not tell its nodes"
-    # An empty answer would remove every tag.
-    # shellcheck disable=SC2016 # a template of Docker's
-    ! deploys || labels=$(xargs <<<"$node_ids" docker node inspect --format \
-        '{{$n := .Description.Hostname}}{{range $k, $v := .Spec.Labels}}{{$n}} {{$k}}={{$v}}{{println}}{{end}}') ||
-        die "Swarm does not tell the labels of its nodes"
-    ask_reader $verb "nodes=$known" "labels=$labels" "in_place=${set_in[REPLICAS_IP]:+ in ${set_in[REPLICAS_IP]}}" \
-        </dev/null || no_reading
-    deploys || return 0
-    end_if_faulty
-    HA_NODE_LABELS=$(printf '%s\n' "${tags[@]:-none}" | LC_ALL=C sort -u | paste -sd ' ')
-    export HA_NODE_LABELS
+# A question may have made a service, and removes it when it ends.
+end_questions() { [ ${#asking[@]} -eq 0 ] || { kill "${asking[@]}"; wait "${asking[@]}"; } 2>/dev/null || true; }
+
+# Lets hadeploy carry out the verb $1 on a new survey. The other arguments are more variables.
+# shellcheck disable=SC2034 # init reads `extra`
+decide() {
+    need_reader
+    rm -rf "$facts"/{answers,configs}
+    mkdir -m 755 "$facts"/{answers,configs}
+    option[verb]=$1 set_in=() extra=()
+    consult "$1" "$scratch/environment" "$facts" "${@:2}"
 }
 
-# Fills `seen`, and has the exit status of hactl status.
-see_status() {
-    local status=0
-    seen=()
-    [ -n "$reader" ] || return 3
-    ask_agents hactl status --json >"$scratch/status" 2>/dev/null || status=$?
-    ask_reader status <"$scratch/status" || no_reading
-    # The hadeploy of 0.2.0 does not name the primary.
-    [ -n "${seen[head]+set}" ] ||
-        seen[head]=$(sed -nE '/^(  "|    "standby_)leader": "/{s/.*: "(.*)".*/\1/p;q}' "$scratch/status")
-    return "$status"
+decide_after_waiting() {
+    option[has_waited]=1
+    decide "$1"
+}
+
+# Lets hadeploy judge the files of the directory $1.
+judge() {
+    env -0 >"$scratch/exported"
+    consult watch "$scratch/exported" "$1"
+}
+
+# For status, logs and declare, which are held up neither by the Swarm nor by a missing image.
+look() {
+    local name id
+    read_files "${option[env_file]}"
+    if find_reader "$(named_image)"; then
+        decide look
+    else
+        say "note: no image here has this release's $HADEPLOY, so ${option[env_file]} is not checked" >&2
+        for name in {PRIMARY,REPLICAS}_IP {WITNESS,READER}_IPS HA_HTTP_{PORT,TLS,CLIENT_CERT}; do
+            export "$name=$(peek "$name")"
+        done
+        STACK=$(peek STACK hawser) HAWSER_DATABASE_IMAGE=$(named_image)
+    fi
+    id=$(member_here) || true
+    [ -z "$id" ] || find_running_members container "$id"
+    doing "asking the agents"
+}
+
+# $1: container or service; $2: which one. The lists are its variables, or its labels.
+find_running_members() {
+    RUNNING_MEMBERS=$(docker "$1" inspect "$2" 2>/dev/null |
+        sed -nE '/"PreviousSpec"/,$d; s/^ *"(hawser\.)?(PRIMARY|REPLICAS|WITNESS|READER)_IPS?(=|": ")([^"{]*)".*/\4/p') || true
+    export RUNNING_MEMBERS
+}
+
+add_swarm() {
+    ask_swarm "$@" || { warn "${option[lost]}; going on without the Swarm"; return 1; }
 }

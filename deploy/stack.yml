@@ -153,7 +153,7 @@ services:
     stop_grace_period: 120s
     deploy: &one_by_one
       mode: global
-      labels: &level {hawser.stack: "2"} # deploy/before.sh
+      labels: &level {hawser.stack: "2"} # tools/hadeploy/deployment.h
       placement:
         constraints: ["node.labels.database != false"]
       # PostgreSQL that was stopped cleanly exits 0, and must come back all the same.

@@ -1,30 +1,64 @@
 # shellcheck shell=bash
-# Part of deploy/hawser: checking what no manager can read. Only a task gets the value of a Docker secret, and
-# only a node has its HA_TLS_DIR. So `haagent --check` runs there for a moment, as a service of one task.
-# shellcheck disable=SC2154
+# Part of deploy/hawser: containers and tasks that run for a moment.
+# shellcheck source=deploy/common.sh
+. "${BASH_SOURCE[0]%/*}/common.sh"
 
 TRIAL_SECONDS=60
-declare -A trials=() # service -> what it checks
+session=''         # a container on this manager in which hactl is the operator and the superuser
+session_service='' # its service, if it is no database's
+
+# $1: the image; $2: its memory; then options of `docker run`. The engine may be on another machine, so the
+# container gets configs and init scripts on its standard input.
+check_database() {
+    tar -c -f "$scratch/configs.tar" -C "$facts" configs || return
+    # shellcheck disable=SC2016 # for the shell in the container
+    docker run --rm -i --network none "${@:3}" "$1" sh -c '
+        tar -x -C /tmp --no-same-owner || exit
+        [ -z "$TZ" ] || [ -f "/usr/share/zoneinfo/$TZ" ] || {
+            echo "TZ=$TZ: no such time zone; allowed: a name such as Europe/Madrid" >&2
+            exit 1
+        }
+        exec "$@"' sh /usr/sbin/haagent --check "$2" <"$scratch/configs.tar"
+}
+
+check_gateway() {
+    local users=$facts/answers/users
+    [ -e "$users" ] || users=/dev/null
+    docker run --rm -i --network none "${@:2}" "$1" /usr/sbin/hapool --check <"$users"
+}
+
+# The agent in the image $1 judges the value of --from, as its variable $2, before any task gets it.
+check_new_secret() {
+    local from=${option[from]}
+    [[ -f $from && -r $from ]] || die "--from $from: not a readable file"
+    docker run --rm -i --network none -e "$2_FILE=/dev/stdin" "$1" /usr/sbin/haagent --secret "${option[name]}" \
+        <"$from" >/dev/null || die "--from $from: the agents would refuse it; nothing was changed"
+}
 
 # A service whose tasks run once. The arguments are those of `docker service create`.
 create_task() {
-    docker service create --detach --no-resolve-image "${registry_auth[@]}" --restart-condition none \
+    docker service create --detach --no-resolve-image ${REGISTRY_LOGIN:+"$REGISTRY_LOGIN"} --restart-condition none \
         --no-healthcheck "$@"
 }
 
-end_trials() {
-    [ $((${#trials[@]} + ${#probes[@]})) -eq 0 ] || docker service rm "${!trials[@]}" "${!probes[@]}" >/dev/null 2>&1 || true
-    trials=() probes=()
+# For a subshell, which removes the service $1 when it ends. A signal waits until Docker has made the service.
+create_task_of_subshell() {
+    # shellcheck disable=SC2064 # with this name
+    trap "timeout 15 docker service rm $1 >/dev/null 2>&1 || true" EXIT
+    trap 'exit 1' TERM
+    create_task --name "$@"
 }
 
-# $1: what is checked; $2: the address of the member that the task plays; then options of the service.
-begin_trial() {
-    local name=${STACK}_check_$$_${#trials[@]}
-    trials[$name]=$1
-    create_task --name "$name" \
-        --log-driver json-file --env "NODE_IP=$2" --env "PRIMARY_IP=$PRIMARY_IP" --env "REPLICAS_IP=$REPLICAS_IP" \
-        --env "WITNESS_IPS=${WITNESS_IPS:-}" --env "READER_IPS=${READER_IPS:-}" "${@:3}" \
-        "$HAWSER_DATABASE_IMAGE" /usr/sbin/haagent --check >/dev/null || no_answer
+# Prints "state|node|error" for each node, when all tasks have ended or after $2 seconds. $1 names the probe, and
+# the options of its service follow.
+probe_nodes() {
+    local name=${STACK}_check_$$_$1 until=$((SECONDS + $2)) tasks
+    create_task_of_subshell "$name" --mode global "${@:3}" >/dev/null || return
+    until tasks=$(ask_docker service ps --no-trunc --format '{{.CurrentState}}|{{.Node}}|{{.Error}}' "$name") &&
+        ! grep -qvE '^(Complete|Failed|Rejected)' <<<"$tasks" || [ "$SECONDS" -ge "$until" ]; do
+        sleep 0.2
+    done
+    sort -u -t '|' -k 2,2 <<<"${tasks:-||}"
 }
 
 # Docker shows the log of a task some seconds late.
@@ -39,69 +73,81 @@ log_of_trial() {
     esac
 }
 
-# $1: say or fault, for a trial that has not run.
-wait_for_trials() {
-    local name state until=$((SECONDS + TRIAL_SECONDS))
-    for name in "${!trials[@]}"; do
-        until state=$(docker service ps --no-trunc --format '{{.CurrentState}}: {{.Error}}' "$name") &&
-            [[ $state =~ ^(Complete|Failed|Rejected|Pending.*no\ suitable\ node) ]] || [ "$SECONDS" -ge "$until" ]; do
-            sleep 0.3
-        done
-        case $state in
-        Complete*) ;;
-        Failed*) fault "${trials[$name]}: $(log_of_trial "$name")" ;;
-        Rejected*) fault "${trials[$name]}: ${state#*: }" ;;
-        *) "$1" "note: ${trials[$name]}: not checked, because no task ran there" ;;
-        esac
+# Runs one task, and prints why it has failed. The status is 3 if none has run.
+try_in_task() {
+    local name=${STACK}_check_$$_$1 until=$((SECONDS + TRIAL_SECONDS)) state
+    create_task_of_subshell "$name" --log-driver json-file "${@:2}" >/dev/null || return 1
+    until state=$(ask_docker service ps --no-trunc --format '{{.CurrentState}}: {{.Error}}' "$name") &&
+        [[ $state =~ ^(Complete|Failed|Rejected|Pending.*no\ suitable\ node) ]] || [ "$SECONDS" -ge "$until" ]; do
+        sleep 0.3
     done
-    end_trials
+    case $state in
+    Complete*) return 0 ;;
+    Failed*) printf %s "$(log_of_trial "$name")" ;;
+    Rejected*) printf %s "${state#*: }" ;;
+    *) return 3 ;;
+    esac
+    return 1
 }
 
-begin_trial_of_secrets() {
-    local file variable of_agent options=()
-    while read -r _ file variable of_agent; do
-        options+=(--secret "source=${!variable},target=$file,mode=0400")
-        options+=(--env "${of_agent}_FILE=/run/secrets/$file")
-    done <<<"$SECRET_TABLE"
-    begin_trial "the secrets" "$PRIMARY_IP" "${options[@]}" --env "HA_LEGACY_SECRETS=${HA_LEGACY_SECRETS:-}" \
-        --constraint "node.id==$(docker info --format '{{.Swarm.NodeID}}')"
+# ---- on this node, with secrets, which only a task can read ----
+
+on_this_node() { echo "--constraint=node.id==$(docker info --format '{{.Swarm.NodeID}}')"; }
+
+# Prints the container of the service with the ID $1.
+await_container() {
+    local until=$((SECONDS + TRIAL_SECONDS))
+    until docker ps -a -q -f "label=com.docker.swarm.service.id=$1" -f status=running -f status=exited | grep .; do
+        [ "$SECONDS" -lt "$until" ] || die "Swarm starts no task on this node; try another manager"
+        sleep 0.3
+    done
 }
 
-begin_trial_of_receivers() {
-    begin_trial "NOTIFY_SECRET=$NOTIFY_SECRET" "$PRIMARY_IP" --env POSTGRES_PASSWORD=only-for-the-check \
-        --secret "source=$NOTIFY_SECRET,target=notify,mode=0400" --env HA_NOTIFY_FILE=/run/secrets/notify \
-        --constraint "node.id==$(docker info --format '{{.Swarm.NodeID}}')"
+# Runs hactl $2... with the secret of $1, OBSERVER or OPERATOR.
+in_task() (
+    local secret=$1_SECRET id
+    create_task_of_subshell "${STACK}_hactl_$$" "$(on_this_node)" --log-driver json-file \
+        --secret "source=${!secret},target=secret,mode=0400" --env "HA_$1_SECRET_FILE=/run/secrets/secret" \
+        --env "PRIMARY_IP=$MEMBERS_PRIMARY_IP" --env "REPLICAS_IP=$MEMBERS_REPLICAS_IP" \
+        --env "HA_HTTP_PORT=${HA_HTTP_PORT:-8008}" "$reader" hactl "${@:2}" >"$scratch/task" || exit
+    id=$(await_container "$(<"$scratch/task")") || exit
+    docker logs --follow "$id"
+    [ "$(docker wait "$id")" = 0 ]
+)
+
+# The arguments are options of the service.
+begin_session() {
+    local id
+    doing "starting a task on this node"
+    end_session
+    session_service=${STACK}_check_$$_session
+    id=$(create_task --name "$session_service" --read-only --mount type=tmpfs,target=/tmp "$(on_this_node)" \
+        --stop-signal KILL --entrypoint sleep "$@" "$reader" 900) || no_answer
+    session=$(await_container "$id")
 }
 
-begin_trials_of_certificates() {
-    local node address options dir=/var/lib/hawser-tls
-    while read -r node address _; do
-        options=(--constraint "node.hostname==$node" --env POSTGRES_PASSWORD=only-for-the-check
-            --mount "type=bind,source=$HA_TLS_DIR/node,target=$dir,readonly" --env "HA_TLS_CA_FILE=$dir/ca.crt"
-            --env "HA_TLS_CERT_FILE=$dir/tls.crt" --env "HA_TLS_KEY_FILE=$dir/tls.key")
-        # shellcheck disable=SC2086 # one word an address
-        if contains "$address" "$PRIMARY_IP" ${REPLICAS_IP//,/ } ${READER_IPS//,/ }; then
-            options+=(--env "HA_TLS_POSTGRES_CERT_FILE=$dir/postgres.crt"
-                --env "HA_TLS_POSTGRES_KEY_FILE=$dir/postgres.key")
-        elif [ -z "$witness" ] || ! contains "$address" ${WITNESS_IPS//,/ }; then
-            continue
-        fi
-        begin_trial "HA_TLS_DIR=$HA_TLS_DIR on $node" "$address" "${options[@]}"
-    done <<<"$(nodes | sort -u)"
+end_session() {
+    [ -z "$session_service" ] || docker service rm "$session_service" >/dev/null 2>&1 || true
+    session_service=''
 }
 
-# A deployment tries only what is new or restarts: it may be the answer to a lost node, and must not wait for that.
-check_in_tasks() {
-    [ -z "$has_new_secret" ] || begin_trial_of_secrets
-    if [ -n "${NOTIFY_SECRET:-}" ] && { [ "${words[0]}" = check ] || will_start database; }; then
-        begin_trial_of_receivers
-    fi
-    if [ -n "${HA_TLS_DIR:-}" ] &&
-        { [[ ${words[0]} = check || -z ${running[HA_TLS_CA_FILE]:-} ]] || will_start database; }; then
-        begin_trials_of_certificates
-    fi
-    begin_probes
-    begin_probes_of_mounts
-    judge_probes
-    wait_for_trials say
+database_here() { docker ps -q -f "name=/${STACK}_database\\." | sed -n 1p; }
+
+# A database's container has all that hactl can need, a client certificate too.
+need_session() {
+    session=$(database_here)
+    [ -n "$session" ] || begin_session --secret "source=$OPERATOR_SECRET,target=operator,mode=0400" \
+        --secret "source=$SUPERADMIN_PASS_SECRET,target=superuser,mode=0400" \
+        --env HA_OPERATOR_SECRET_FILE=/run/secrets/operator --env POSTGRES_PASSWORD_FILE=/run/secrets/superuser \
+        --env "PRIMARY_IP=$PRIMARY_IP" --env "REPLICAS_IP=$REPLICAS_IP" --env "HA_HTTP_PORT=${HA_HTTP_PORT:-8008}" \
+        --env "PORT_DATABASE=${PORT_DATABASE:-5432}" --env "POSTGRES_USER=${POSTGRES_USER:-postgres}"
+}
+in_session() { docker exec -i "$session" "$@"; }
+hactl_in_session() { in_session hactl "$@"; }
+
+print_secret() {
+    begin_session --secret "source=$1,target=value,mode=0400"
+    doing ''
+    in_session cat /run/secrets/value </dev/null
+    end_session
 }

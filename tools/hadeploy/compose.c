@@ -1,86 +1,162 @@
 /*
- * The stack's compose files, merged and filled in as `docker stack deploy` does it. Docker 20.10
- * cannot show that result. Only the forms that deploy/ writes are known here.
+ * The compose files of deploy/ as one tree. They stay ordinary compose files, which people edit and
+ * deploy by hand, so their variables have Docker's forms.
  */
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/names.h"
 #include "tools/hactl/output/yaml_text.h"
 #include "tools/hadeploy/hadeploy.h"
 
-/* $$, ${NAME}, ${NAME:-default} and ${NAME:?message}. */
+#define NAME_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
+#define NUMBERS "target published mode replicas parallelism max_* retries soft hard nofile nproc"
+#define BOOLEANS "read_only disable privileged stdin_open tty nocopy"
+
+/* Of NAME, NAME-default and NAME?message; with a colon, an empty variable counts as unset. */
 static const char *
-interpolated(const char *text)
+value_of(const char *form)
 {
-    const char *done = "";
+    const char *rest = form + strspn(form, NAME_LETTERS);
+    const char *name = format("%.*s", (int)(rest - form), form);
+    const bool is_unset = *rest == ':' ? !is_set(name) : getenv(name) == NULL;
 
-    for (const char *at; (at = strchr(text, '$')) != NULL;) {
-        const char *end = at[1] == '{' ? strchr(at, '}') : NULL;
-        const char *value = "$";
-
-        if (end != NULL) {
-            const char *rest = at + strcspn(at, ":}");
-
-            value = get(format("%.*s", (int)(rest - at - 2), at + 2));
-            if (*value == '\0' && strncmp(rest, ":-", 2) == 0) {
-                value = format("%.*s", (int)(end - rest - 2), rest + 2);
-            }
-        }
-        done = format("%s%.*s%s", done, (int)(at - text), text, value);
-        text = end != NULL ? end + 1 : at + 1 + (at[1] == '$');
+    if (!matches(form, "^[A-Za-z_][A-Za-z0-9_]*(:?[-?]|$)")) {
+        TELL("fault a compose file of the stack has a $ before no variable; allowed: $$");
     }
-    return format("%s%s", done, text);
+    rest += *rest == ':';
+    if (is_unset && *rest == '?') {
+        TELL("fault a compose file of the stack needs %s: %s", name, rest + 1);
+    }
+    return is_unset && *rest == '-' ? rest + 1 : get(name);
 }
 
-/* Takes `over` into `base`, which may be NULL. Lists grow, and each scalar becomes a text. */
 static json_t *
-merged(json_t *base, json_t *over) /* NOLINT(misc-no-recursion): the parser limits the depth */
+filled(json_t *scalar)
+{
+    const char *text = json_string_value(scalar);
+    const char *done = "";
+
+    if (text == NULL) {
+        return scalar;
+    }
+    for (const char *at; (at = strchr(text, '$')) != NULL;) {
+        const bool has_braces = at[1] == '{' && strchr(at, '}') != NULL;
+        const char *form = at + 1 + has_braces;
+        const size_t len = has_braces ? strcspn(form, "}") : strspn(form, NAME_LETTERS);
+        const char *value = at[1] == '$' ? "$" : value_of(format("%.*s", (int)len, form));
+
+        done = format("%s%.*s%s", done, (int)(at - text), text, value);
+        text = form + len + (has_braces || at[1] == '$');
+    }
+    return json_string_nocheck(format("%s%s", done, text));
+}
+
+static json_t *
+as_text(json_t *scalar)
+{
+    return json_is_string(scalar) ? scalar : json_string(json_dumps(scalar, JSON_ENCODE_ANY));
+}
+
+/* Takes `over` into `base`, which may be NULL. Lists grow, and each scalar is converted. */
+static json_t *
+merged(json_t *base, json_t *over, json_t *(*convert)(json_t *))
 {
     const char *key;
-    json_t *item;
-    size_t i;
+    json_t *value;
 
     if (json_is_object(over)) {
         base = json_is_object(base) ? base : json_object();
-        json_object_foreach(over, key, item)
+        json_object_foreach(over, key, value)
         {
-            if (strcmp(key, "<<") == 0) {
-                (void)merged(base, item);
+            if (same(key, "<<")) {
+                (void)merged(base, value, convert);
             } else {
-                (void)json_object_set(base, key, merged(json_object_get(base, key), item));
+                (void)json_object_set(
+                    base, key, merged(json_object_get(base, key), value, convert));
             }
         }
         return base;
     }
     if (json_is_array(over)) {
         base = json_is_array(base) ? base : json_array();
-        json_array_foreach(over, i, item)
+        EACH(item, over)
         {
-            (void)json_array_append(base, merged(NULL, item));
+            (void)json_array_append(base, merged(NULL, item, convert));
         }
         return base;
     }
-    if (json_is_null(over)) {
+    if (over == NULL || json_is_null(over)) {
         return base != NULL ? base : over;
     }
-    return json_string_nocheck(json_is_string(over) ? interpolated(json_string_value(over))
-                                                    : json_dumps(over, JSON_ENCODE_ANY));
+    return convert(over);
 }
 
 json_t *
-compose_read(const char *at, const char *end)
+compose_merge(json_t *stack, json_t *file)
 {
-    json_t *stack = NULL;
+    return merged(stack, file, json_copy);
+}
 
-    for (; at < end; at += strlen(at) + 1) {
-        json_t *file = NULL;
-        struct err err;
+json_t *
+compose_add(json_t *stack, const char *text)
+{
+    json_t *file = NULL;
+    struct err err;
 
-        if (yaml_text_parse(at, strlen(at), &file, &err) != HA_OK) {
-            TELL("fault a compose file of the stack is not valid: %s", err.text);
-            return NULL;
-        }
-        stack = merged(stack, file);
+    if (yaml_text_parse(text, strlen(text), &file, &err) != HA_OK) {
+        TELL("fault a compose file of the stack is not valid: %s", err.text);
+        return stack;
     }
-    return stack;
+    return compose_merge(stack, file);
+}
+
+json_t *
+compose_filled(json_t *stack)
+{
+    return merged(NULL, stack, filled);
+}
+
+json_t *
+compose_as_texts(json_t *stack)
+{
+    return merged(NULL, stack, as_text);
+}
+
+/* Our reader of YAML also leaves octal numbers and fractions as texts. */
+static json_t *
+typed(const char *key, json_t *value)
+{
+    const char *text = json_is_string(value) ? json_string_value(value) : "";
+
+    if (same(key, "mode") && matches(text, "^0o?[0-7]+$")) {
+        return json_integer(strtol(text + strspn(text, "0o"), NULL, 8));
+    }
+    if (names_contain(NUMBERS, key) && matches(text, "^-?(0|[1-9][0-9]{0,17})(\\.[0-9]+)?$")) {
+        return json_loads(text, JSON_DECODE_ANY, NULL);
+    }
+    if (names_contain(BOOLEANS, key) &&
+        names_contain("true yes on false no off", in_small_letters(text))) {
+        return json_boolean(names_contain("true yes on", in_small_letters(text)));
+    }
+    return value;
+}
+
+void
+compose_give_types(json_t *tree)
+{
+    const char *key;
+    json_t *value;
+
+    EACH(item, tree)
+    {
+        compose_give_types(item);
+    }
+    json_object_foreach(tree, key, value)
+    {
+        if (!names_contain("environment labels options sysctls", key)) {
+            compose_give_types(value);
+            (void)json_object_set(tree, key, typed(key, value));
+        }
+    }
 }

@@ -153,8 +153,7 @@ take_ours(const struct reader *r, const json_t *env_lines)
                  other != 0 ? format("line %lld of %s", other, get("env_file")) : "the environment",
                  value);
         }
-        set(name, value);
-        TELL("place %s=%s line %u", name, r->path, line);
+        set_from_file(name, value, r->path, line);
     }
 }
 

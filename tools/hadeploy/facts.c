@@ -9,14 +9,6 @@
 #include "tools/hactl/common/picture.h"
 #include "tools/hadeploy/hadeploy.h"
 
-#define FORM "other options"
-
-static void
-put(json_t *facts, const char *name, const char *value)
-{
-    (void)json_object_set_new_nocheck(facts, name, json_string_nocheck(value));
-}
-
 const char *
 fact(const json_t *facts, const char *name)
 {

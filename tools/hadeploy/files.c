@@ -71,13 +71,6 @@ is_first(json_t *lines, const char *path, const struct envfile *f)
     return first == 0 && json_object_set_new(lines, f->name, json_integer(f->line)) == 0;
 }
 
-static void
-take(const char *path, const struct envfile *f)
-{
-    set(f->name, f->value);
-    TELL("place %s=%s line %u", f->name, path, f->line);
-}
-
 /* Another program's value without quotes, such as a colour, is passed on whole, as 0.1.0 did. */
 static bool
 unquote(const char *path, struct envfile *f, bool is_verbatim, bool is_ours)
@@ -99,7 +92,7 @@ unquote(const char *path, struct envfile *f, bool is_verbatim, bool is_ours)
 
 /* What the caller's environment has comes first. */
 static void
-read_env(const char *path, struct envfile f, json_t *lines)
+read_env(const char *path, struct envfile f, json_t *lines, json_t *extras)
 {
     const char *lists =
         format(CONFIG_SERVER_ENV " %s %s", get("HA_SERVER_ENV"), get("HA_INITDB_ENV"));
@@ -129,7 +122,7 @@ read_env(const char *path, struct envfile f, json_t *lines)
         } else if (!is_ours) {
             (void)json_object_set_new(others, f.name, json_string_nocheck(f.value));
         } else if (*get(f.name) == '\0') {
-            take(path, &f);
+            set_from_file(f.name, f.value, path, f.line);
         } else if (strcmp(get(f.name), f.value) != 0) {
             TELL("note %s=%s in the environment takes precedence over line %u of %s",
                  f.name,
@@ -147,6 +140,7 @@ read_env(const char *path, struct envfile f, json_t *lines)
 
         if (is_extra(name, lists)) {
             TELL("extra %s=%s", name, json_string_value(value));
+            put(extras, name, json_string_value(value));
             keep_variable(name, json_string_value(value));
         } else {
             FAULT(path, line, "%s", about_unknown(name));
@@ -162,26 +156,24 @@ read_env(const char *path, struct envfile f, json_t *lines)
     }
 }
 
-void
-read_files(char *text, size_t size)
+json_t *
+read_files(char *env, size_t env_size, char *env_py, size_t env_py_size)
 {
-    const size_t env_size = strtoul(get("env_size"), NULL, 10);
+    json_t *extras = json_object();
     json_t *lines = json_object();
     size_t n;
 
-    REQUIRE(env_size < size && text[env_size] == 0, "a NUL is between the files");
-    if (env_size > FILE_BYTES_MAX || size - env_size - 1 > FILE_BYTES_MAX) {
+    if (env_size > FILE_BYTES_MAX || env_py_size > FILE_BYTES_MAX) {
         TELL("die %s: too big; allowed: 1 MB",
              get(env_size > FILE_BYTES_MAX ? "env_file" : "env_py"));
-        return;
+        return extras;
     }
     for (const struct config_variable *v = config_variables(&n); n > 0; n--, v++) {
         if (v->why_not == NULL) {
             settable = format("%s %s", settable, v->name);
-            TELL("preset %s=%s", v->name, v->preset != NULL ? v->preset : "");
         }
     }
-    read_env(get("env_file"), (struct envfile){.at = text, .end = text + env_size}, lines);
+    read_env(get("env_file"), (struct envfile){.at = env, .end = env + env_size}, lines, extras);
     for (char **entry = environ; *entry != NULL; entry++) {
         const char *name = format("%.*s", (int)strcspn(*entry, "="), *entry);
 
@@ -194,6 +186,7 @@ read_files(char *text, size_t size)
         }
     }
     if (*get("env_py") != '\0') {
-        read_env_py(get("env_py"), text + env_size + 1, size - env_size - 1, lines);
+        read_env_py(get("env_py"), env_py, env_py_size, lines);
     }
+    return extras;
 }

@@ -9,6 +9,8 @@
 #include "store/document/document_mask.h"
 #include "tools/hadeploy/hadeploy.h"
 
+static const char *kept = "";
+
 /* A webhook's URL is often its own credential. Nothing is known of an init script's variables.
  * HAWSER_SECRETS has only names. */
 bool
@@ -27,9 +29,9 @@ may_be_secret(const char *name, const char *value)
             (envfile_is_secret(name) || !matches(name, "^(HA|PGBACKREST|WALG|AWS)_")));
 }
 
-/* The first way to write the value that is read back as the same, or NULL. */
-static const char *
-written(const char *name, const char *value)
+/* The first way to write the value that is read back as the same. */
+const char *
+line_for_file(const char *name, const char *value)
 {
     static const char *const QUOTES[] = {"", "'", "\""};
 
@@ -42,7 +44,7 @@ written(const char *name, const char *value)
         if (strpbrk(value, "\r\n") == NULL &&
             envfile_unquote(back, envfile_is_verbatim(name), &err) == HA_OK &&
             strcmp(back, value) == 0) {
-            return text;
+            return format("%s=%s", name, text);
         }
     }
     return NULL;
@@ -51,16 +53,15 @@ written(const char *name, const char *value)
 void
 keep_variable(const char *name, const char *value)
 {
-    const char *text = may_be_secret(name, value) ? NULL : written(name, value);
+    const char *line = may_be_secret(name, value) ? NULL : line_for_file(name, value);
 
-    if (text != NULL) {
-        TELL("kept %s=%s", name, text);
-    } else {
-        TELL("kept # %s is left out, because it may be a secret. Set it again here.", name);
+    if (line == NULL) {
+        line = format("# %s is left out, because it may be a secret. Set it again here.", name);
     }
+    kept = format("%s%s\n", kept, line);
 }
 
-void
+const char *
 keep_settable(void)
 {
     size_t n;
@@ -70,4 +71,5 @@ keep_settable(void)
             keep_variable(v->name, get(v->name));
         }
     }
+    return kept;
 }

@@ -7,15 +7,12 @@
 #include "base/names.h"
 #include "tools/hadeploy/hadeploy.h"
 
-#define REFUSE(...) (TELL("die " __VA_ARGS__), false)
-
-/* The list with one more item, unless it has that one. */
-static const char *
-with(const char *list, const char *separator, const char *item)
-{
-    return names_contain(list, item) ? list
-                                     : format("%s%s%s", list, *list != '\0' ? separator : "", item);
-}
+/* Who only looks, or moves the primary away, is not held up by members that are outdated. */
+#define REFUSE(...)                                                                                \
+    (TELL("%s %s",                                                                                 \
+          names_contain("look declare", get("verb")) ? "warn" : "die",                             \
+          format(__VA_ARGS__)),                                                                    \
+     false)
 
 /* Column 0, the names, or 1, the addresses. Once each: a machine that was joined anew is there
  * twice, as the old node as well. Swarm's constraints ignore the letter case of a label. */
@@ -36,8 +33,7 @@ column(int n, bool of_databases)
     return all;
 }
 
-/* Of the node with that name or address; "" if there is none. */
-static const char *
+const char *
 address_of(const char *who)
 {
     for (char *rest = format("%s", get("nodes")); rest != NULL;) {
@@ -72,7 +68,7 @@ check_members(const char *primary, const char *members, const char *readers)
             return REFUSE("REPLICAS_IP, PRIMARY_IP: %s is listed twice; allowed: each address once",
                           *a);
         }
-        if (!names_contain(eligible, *a)) {
+        if (!names_contain(eligible, *a) && !names_contain(get("expelled"), *a)) {
             return REFUSE("%s: %s is no node that runs a database; allowed: %s",
                           is_primary  ? "PRIMARY_IP"
                           : is_reader ? "READER_IPS"
@@ -133,9 +129,10 @@ find_members(void)
 }
 
 /* A label database.NAME=VALUE of a node is the tag NAME of its member. The agent judges both. */
-void
+const char *
 find_labels(void)
 {
+    const char *tags = "";
     const char *members = format("%s %s %s %s",
                                  get("PRIMARY_IP"),
                                  get("REPLICAS_IP"),
@@ -157,9 +154,9 @@ find_labels(void)
                  node,
                  label);
         } else if (!matches(tag, "^upstream=")) {
-            TELL("label %s/%s", address_of(node), tag);
+            tags = format("%s\n%s/%s", tags, address_of(node), tag);
         } else if (*address_of(tag + 9) != '\0') {
-            TELL("label %s/upstream=%s", address_of(node), address_of(tag + 9));
+            tags = format("%s\n%s/upstream=%s", tags, address_of(node), address_of(tag + 9));
         } else {
             TELL("fault node %s, label %s: no node of this Swarm; allowed: %s",
                  node,
@@ -167,4 +164,5 @@ find_labels(void)
                  column(0, false));
         }
     }
+    return tags;
 }

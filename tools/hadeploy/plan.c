@@ -91,27 +91,62 @@ difference(const char *name, const char *had, const char *wanted)
     return format("%s: %s -> %s", name, shown(had), shown(wanted));
 }
 
-/* Several services may have the same change. */
-static void
-tell_once(const char *record, const char *text)
+static const char *
+number_at(const json_t *json, const char *path)
 {
-    static json_t *told;
-    const char *whole = format("%s%s", record, text);
+    return below(json, path) == NULL ? "" : format("%lld", (long long)picture_int(json, path));
+}
 
-    told = told != NULL ? told : json_object();
-    if (json_object_get(told, whole) == NULL) {
-        (void)json_object_set_nocheck(told, whole, json_true());
-        TELL("%s", whole);
+static bool
+add_if_different(struct plan *plan, const char *name, const char *had, const char *wanted)
+{
+    if (!same(had, wanted)) {
+        put(plan->changes, difference(name, had, wanted), "");
+    }
+    return !same(had, wanted);
+}
+
+/* Two sums of the options tell a reader nothing. */
+static void
+add_options(struct plan *plan, const struct swarm *swarm, const struct service *s)
+{
+    const json_t *task = json_object_get(s->spec, "TaskTemplate");
+    const char *networks = "";
+    bool is_named = false;
+
+    EACH(attached, json_object_get(task, "Networks"))
+    {
+        const char *id = picture_text(attached, "Target");
+        const char *name = picture_text(swarm_find(swarm->networks, "Id", id), "Name");
+
+        networks = same(name, of_stack("default")) ? networks : with(networks, " ", name);
+    }
+    if (names_contain(GATEWAYS, s->name) && swarm->networks != NULL) {
+        is_named = add_if_different(plan,
+                                    "HAWSER_NETWORKS",
+                                    sorted(items(networks)),
+                                    sorted(items(get("HAWSER_NETWORKS"))));
+    }
+    is_named |= add_if_different(plan,
+                                 "bytes of memory",
+                                 number_at(task, "Resources.Limits.MemoryBytes"),
+                                 picture_text(s->compose, "deploy.resources.limits.memory"));
+    is_named |= add_if_different(plan,
+                                 "bytes of each log file",
+                                 picture_text(task, "LogDriver.Options.max-size"),
+                                 picture_text(s->compose, "logging.options.max-size"));
+    if (!is_named) {
+        put(plan->changes, format("the stack's files have other options for %s", s->name), "");
     }
 }
 
 static void
-tell_difference(const struct service *s)
+add_difference(struct plan *plan, const struct swarm *swarm, const struct service *s)
 {
     const json_t *deploy = json_object_get(s->compose, "deploy");
     const json_t *labels = json_object_get(s->spec, "Labels");
     const json_t *had_count = json_object_get(json_object_get(s->spec, "Mode"), "Replicated");
-    const char *count = *fact(deploy, "replicas") != '\0' ? fact(deploy, "replicas") : "1";
+    const char *replicas = *fact(deploy, "replicas") != '\0' ? fact(deploy, "replicas") : "1";
     const char *name;
     const json_t *value;
 
@@ -121,11 +156,13 @@ tell_difference(const struct service *s)
         const char *wanted = fact(s->wanted, name);
         const char *what = policy_weakening(name, s->had, s->wanted);
 
-        tell_once("swarm change=",
-                  strcmp(had, wanted) == 0 ? "the stack's files have other variables"
-                                           : difference(name, had, wanted));
+        if (same(name, FORM)) {
+            add_options(plan, swarm, s);
+        } else if (!add_if_different(plan, name, had, wanted)) {
+            put(plan->changes, "the stack's files have other variables", "");
+        }
         if (what != NULL) {
-            tell_once("swarm weakening=", format("%s (%s)", what, difference(name, had, wanted)));
+            put(plan->weakenings, format("%s (%s)", what, difference(name, had, wanted)), "");
         }
     }
     for (char **list = items("PRIMARY_IP REPLICAS_IP READER_IPS WITNESS_IPS"); *list != NULL;
@@ -133,14 +170,13 @@ tell_difference(const struct service *s)
         const char *label = format("hawser.%s", *list);
         const char *wanted = fact(json_object_get(deploy, "labels"), label);
 
-        if (json_object_get(labels, label) != NULL && strcmp(fact(labels, label), wanted) != 0) {
-            tell_once("swarm change=", difference(*list, fact(labels, label), wanted));
+        if (json_object_get(labels, label) != NULL) {
+            (void)add_if_different(plan, *list, fact(labels, label), wanted);
         }
     }
-    const char *had = format("%lld", (long long)picture_int(had_count, "Replicas"));
-
-    if (had_count != NULL && strcmp(had, count) != 0) {
-        TELL("swarm change=tasks of %s: %s -> %s", s->name, had, count);
+    if (had_count != NULL) {
+        (void)add_if_different(
+            plan, format("tasks of %s", s->name), number_at(had_count, "Replicas"), replicas);
     }
 }
 
@@ -172,8 +208,8 @@ add_silence(struct absence *a)
 }
 
 /* Without a primary there are no writes to protect, and the deployment may be what brings one. */
-static void
-refuse_second_stop(const struct swarm *swarm, const struct service *database)
+static const char *
+danger_of_second_stop(const struct swarm *swarm, const struct service *database)
 {
     struct absence all[ABSENCES_MAX];
     const size_t n = absent_members(swarm, all);
@@ -184,6 +220,7 @@ refuse_second_stop(const struct swarm *swarm, const struct service *database)
 
     for (struct absence *a = all; *get("head") != '\0' && a < all + n; a++) {
         add_silence(a);
+        a->is_voter &= !names_contain(get("expelled"), a->address);
         n_voters += a->is_voter;
         if (a->kind == ABSENCE_NONE || a->kind == ABSENCE_COMING || may_cure(database, a)) {
             n_here += a->is_voter;
@@ -195,9 +232,9 @@ refuse_second_stop(const struct swarm *swarm, const struct service *database)
     const size_t n_needed = strcmp(fact(database->had, "HA_SYNC"), "strict") == 0 ? 3 : 2;
 
     if (*away == '\0' || (n_here > n_voters / 2 + 1 && n_copies >= n_needed)) {
-        return;
+        return "";
     }
-    TELL("swarm danger=%sA restart of the other members would stop the writes", away);
+    return format("%sA restart of the other members would stop the writes", away);
 }
 
 /* ---- the way back ---- */
@@ -222,56 +259,55 @@ may_go_back(const struct swarm *swarm, const struct service *s)
            strcmp(fact(json_object_get(s->spec, "Labels"), "hawser.stack"), level) == 0;
 }
 
-static void
-tell_overlay(const struct swarm *swarm, const struct service *s)
+static json_t *
+directories_of(const struct service *s)
 {
-    TELL("swarm overlay=  %s:\n    deploy:\n      labels: {hawser.form: \"%s\"%s}%s",
-         s->name,
-         facts_form(s->compose),
-         strcmp(s->name, "database") == 0 ? format(", hawser.file: \"%s\"", get("kept")) : "",
-         may_go_back(swarm, s) ? "\n      update_config: {failure_action: rollback}" : "");
-}
-
-static void
-tell_trials(const struct service *s)
-{
+    json_t *all = json_array();
     const char *name;
-    const json_t *value;
+    json_t *value;
 
-    TELL("swarm %s=%s", s->spec == NULL ? "new" : s->restarts ? "restarts" : "stays", s->name);
     json_object_foreach(s->wanted, name, value)
     {
         if (matches(name, "^mount ") && *fact(s->wanted, name) == '/') {
-            TELL("swarm mounts.%s=%s", s->name, fact(s->wanted, name));
+            (void)json_array_append(all, value);
         }
     }
+    return all;
 }
 
-void
-tell_plan(const struct swarm *swarm, const json_t *stack)
+static void
+list_if(bool is_listed, const char **list, const struct service *s)
 {
-    const struct service database = compare(swarm, stack, "database");
-    const bool serves = *get("head") != '\0';
-    bool stops_members = false;
+    *list = is_listed ? with(*list, ", ", s->name) : *list;
+}
+
+struct plan
+plan_make(const struct swarm *swarm, json_t *stack)
+{
+    struct plan p = {json_object(), json_object(), json_object(), "", "", "", "", "", "", "", ""};
+    const json_t *texts = compose_as_texts(stack);
+    const struct service database = compare(swarm, texts, "database");
+    const bool serves = is_set("head");
 
     for (char **name = items(AGENTS " " GATEWAYS); *name != NULL; name++) {
-        const struct service s = compare(swarm, stack, *name);
+        const struct service s = compare(swarm, texts, *name);
 
         if (s.compose == NULL) {
             continue;
         }
         /* A repetition would make the unproven specification the one to go back to. */
-        if (serves && strcmp(s.update, "updating") == 0 && json_object_size(s.changed) == 0) {
-            TELL("swarm awaits=%s", s.name);
-        } else if (serves && strcmp(s.update, "rollback_started") == 0) {
-            TELL("swarm awaits_rollback=%s", s.name);
-        }
-        tell_difference(&s);
-        tell_trials(&s);
-        tell_overlay(swarm, &s);
-        stops_members |= s.restarts && s.spec != NULL && names_contain(AGENTS, s.name);
+        list_if(serves && same(s.update, "updating") && json_object_size(s.changed) == 0,
+                &p.awaits,
+                &s);
+        list_if(serves && same(s.update, "rollback_started"), &p.awaits_rollback, &s);
+        list_if(true, s.spec == NULL ? &p.added : s.restarts ? &p.restarts : &p.stays, &s);
+        list_if(s.spec == NULL || changes(&s, "^image$"), &p.new_images, &s);
+        list_if(may_go_back(swarm, &s), &p.goes_back, &s);
+        add_difference(&p, swarm, &s);
+        (void)json_object_set_new(p.mounts, s.name, directories_of(&s));
     }
-    if (stops_members) {
-        refuse_second_stop(swarm, &database);
+    if (names_contain(p.restarts, "database") || names_contain(p.restarts, "witness")) {
+        p.danger = danger_of_second_stop(swarm, &database);
     }
+    return p;
 }

@@ -68,27 +68,28 @@ check_own_ports(const char *gateway)
         (void)is_port("PGPOOL_NETWORK_PORT", get("PGPOOL_NETWORK_PORT"));
     }
     for (char **p = published(gateway); *p != NULL; p += 2) {
-        const bool is_set = *get(p[0]) != '\0';
-        const char *text = is_set ? get(p[0]) : p[1];
+        const bool is_given = *get(p[0]) != '\0';
+        const char *text = is_given ? get(p[0]) : p[1];
         const char **first = is_port(p[0], text) ? &name_of[strtoul(text, NULL, 10)] : NULL;
 
         if (first != NULL && *first == NULL) {
             *first = p[0];
         } else if (first != NULL && !yields(p[0], *first)) {
             TELL("fault %s=%s: %s is the same; allowed: a port for each%s",
-                 is_set ? p[0] : *first,
+                 is_given ? p[0] : *first,
                  text,
-                 is_set ? *first : p[0],
-                 is_set && strcmp(p[0], "PGPOOL_PORT") == 0
+                 is_given ? *first : p[0],
+                 is_given && strcmp(p[0], "PGPOOL_PORT") == 0
                      ? ". PGPOOL_NETWORK_PORT gives it that port on the stack's network"
                      : "");
         }
     }
 }
 
-void
+const char *
 check_others_ports(void)
 {
+    const char *unpublished = ""; /* only the nodes know of other programs */
     const char *stack = format("%s_", get("STACK"));
 
     for (char **p = published(get("gateway")); *p != NULL; p += 2) {
@@ -115,7 +116,7 @@ check_others_ports(void)
             }
         }
         if (other == NULL && !may_work) {
-            TELL("port %s=%s", p[0], port); /* only the nodes know of other programs */
+            unpublished = format("%s %s=%s", unpublished, p[0], port);
         } else if (other != NULL && !yields(p[0], other)) {
             TELL("%s %s=%s: the service %s publishes that port%s",
                  may_work ? "note" : "fault",
@@ -125,4 +126,5 @@ check_others_ports(void)
                  may_work ? " too, and no node can run both" : "; allowed: a free one");
         }
     }
+    return unpublished;
 }

@@ -10,20 +10,8 @@
 #define IS(json, path, text) (strcmp(picture_text(json, path), text) == 0)
 #define IS_ONE_OF(json, path, list) names_contain(list, picture_text(json, path))
 
-const char *
-swarm_read(struct swarm *swarm, const char *at, const char *end)
-{
-    json_t **parts[] = {&swarm->services, &swarm->nodes, &swarm->tasks};
-
-    for (size_t i = 0; i < HA_COUNT_OF(parts); i++) {
-        *parts[i] = at < end ? json_loads(at, 0, NULL) : NULL;
-        at += at < end ? strlen(at) + 1 : 0;
-    }
-    return at;
-}
-
-static const json_t *
-find(const json_t *list, const char *path, const char *text)
+const json_t *
+swarm_find(const json_t *list, const char *path, const char *text)
 {
     for (size_t i = 0; i < json_array_size(list); i++) {
         if (IS(json_array_get(list, i), path, text)) {
@@ -36,7 +24,7 @@ find(const json_t *list, const char *path, const char *text)
 const json_t *
 swarm_service(const struct swarm *swarm, const char *name)
 {
-    return find(swarm->services, "Spec.Name", format("%s_%s", get("STACK"), name));
+    return swarm_find(swarm->services, "Spec.Name", format("%s_%s", get("STACK"), name));
 }
 
 /* A machine that has joined anew is listed twice. A manager's own word may be 0.0.0.0. */
@@ -233,7 +221,7 @@ lacks_a_node(const struct swarm *swarm)
 static const char *
 node_name(const struct swarm *swarm, const json_t *task)
 {
-    return picture_text(find(swarm->nodes, "ID", picture_text(task, "NodeID")),
+    return picture_text(swarm_find(swarm->nodes, "ID", picture_text(task, "NodeID")),
                         "Description.Hostname");
 }
 

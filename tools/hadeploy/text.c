@@ -2,6 +2,7 @@
  * Texts, lists and the script's variables.
  */
 #include <ctype.h>
+#include <openssl/sha.h>
 #include <regex.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -13,19 +14,7 @@
 #include "base/text.h"
 #include "tools/hadeploy/hadeploy.h"
 
-#define TOLD_MAX 50
 #define NAME_MAX_BYTES 64
-
-bool
-may_tell(bool is_fault)
-{
-    static unsigned counts[2] = {0};
-
-    if (++counts[is_fault] == TOLD_MAX + 1) {
-        TELL("note only the first %d %s are shown", TOLD_MAX, is_fault ? "faults" : "notes");
-    }
-    return counts[is_fault] <= TOLD_MAX;
-}
 
 char *
 format(const char *fmt, ...)
@@ -49,11 +38,145 @@ get(const char *name)
     return value != NULL ? value : "";
 }
 
+const char *
+get_or(const char *name, const char *otherwise)
+{
+    return is_set(name) ? get(name) : otherwise;
+}
+
+const char *
+get_or_preset(const char *name)
+{
+    const struct config_variable *row = row_of(name);
+
+    return get_or(name, row != NULL && row->preset != NULL ? row->preset : "");
+}
+
+bool
+is_set(const char *name)
+{
+    return *get(name) != '\0';
+}
+
+bool
+is(const char *name, const char *value)
+{
+    return same(get(name), value);
+}
+
+const char *
+place_of_variable(const char *name)
+{
+    return get(format("place.%s", name));
+}
+
 void
-set(const char *name, const char *value)
+set_here(const char *name, const char *value)
 {
     (void)setenv(name, value, 1);
-    TELL("set %s=%s", name, value);
+}
+
+bool
+same(const char *a, const char *b)
+{
+    return strcmp(a, b) == 0;
+}
+
+static const char *
+converted(const char *text, int (*convert)(int))
+{
+    char *copy = format("%s", text);
+
+    for (char *at = copy; *at != '\0'; at++) {
+        *at = (char)convert((unsigned char)*at);
+    }
+    return copy;
+}
+
+const char *
+in_capitals(const char *text)
+{
+    return converted(text, toupper);
+}
+
+const char *
+in_small_letters(const char *text)
+{
+    return converted(text, tolower);
+}
+
+const char *
+doubled(const char *text, char c)
+{
+    char *copy = calloc(2 * strlen(text) + 1, 1);
+
+    REQUIRE(copy != NULL, "memory");
+    for (char *to = copy; *text != '\0'; text++) {
+        *to++ = *text;
+        if (*text == c) {
+            *to++ = c;
+        }
+    }
+    return copy;
+}
+
+const char *
+of_stack(const char *name)
+{
+    return format("%s_%s", get("STACK"), name);
+}
+
+const char *
+sum_of(const char *first, const char *bytes, size_t size)
+{
+    const size_t len = strlen(first);
+    unsigned char *all = malloc(len + size + 1);
+    unsigned char s[SHA256_DIGEST_LENGTH];
+
+    REQUIRE(all != NULL, "memory");
+    memcpy(all, first, len);
+    memcpy(all + len, bytes, size);
+    (void)SHA256(all, len + size, s);
+    free(all);
+    return format("%02x%02x%02x%02x%02x%02x", s[0], s[1], s[2], s[3], s[4], s[5]);
+}
+
+const char *
+text_at(const json_t *array, size_t i)
+{
+    const char *text = json_string_value(json_array_get(array, i));
+
+    return text != NULL ? text : "";
+}
+
+void
+put(json_t *object, const char *name, const char *value)
+{
+    (void)json_object_set_new_nocheck(object, name, json_string_nocheck(value));
+}
+
+json_t *
+below(const json_t *json, const char *path)
+{
+    char *rest = format("%s", path);
+    json_t *found = json_object_get(json, strsep(&rest, "."));
+
+    while (rest != NULL) {
+        found = json_object_get(found, strsep(&rest, "."));
+    }
+    return found;
+}
+
+json_t **
+elements(const json_t *array)
+{
+    json_t **all = calloc(json_array_size(array) + 1, sizeof(void *));
+
+    REQUIRE(all != NULL, "memory");
+    for (size_t i = 0; i < json_array_size(array); i++) {
+        all[i] = json_array_get(array, i);
+    }
+    return all;
 }
 
 const struct config_variable *
@@ -77,6 +200,65 @@ items(const char *list)
     REQUIRE(all != NULL, "memory");
     for (size_t n = 0, len; (len = names_next(&list)) > 0; list += len) {
         all[n++] = format("%.*s", (int)len, list);
+    }
+    return all;
+}
+
+size_t
+count(const char *list)
+{
+    size_t n = 0;
+
+    for (size_t len; (len = names_next(&list)) > 0; list += len) {
+        n++;
+    }
+    return n;
+}
+
+const char *
+with(const char *list, const char *separator, const char *item)
+{
+    return names_contain(list, item) ? list
+                                     : format("%s%s%s", list, *list != '\0' ? separator : "", item);
+}
+
+static int
+compare_texts(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+const char *
+sorted(char **all)
+{
+    const char *done = "";
+    size_t n = 0;
+
+    while (all[n] != NULL) {
+        n++;
+    }
+    qsort(all, n, sizeof *all, compare_texts);
+    for (size_t i = 0; all[i] != NULL; i++) {
+        if (i == 0 || !same(all[i], all[i - 1])) {
+            done = format("%s%s%s", done, i > 0 ? " " : "", all[i]);
+        }
+    }
+    return done;
+}
+
+char **
+lines_of(const char *text)
+{
+    char **all = calloc(strlen(text) + 1, sizeof *all);
+    char *rest = format("%s", text);
+
+    REQUIRE(all != NULL, "memory");
+    for (size_t n = 0; rest != NULL;) {
+        char *line = strsep(&rest, "\n");
+
+        if (*line != '\0') {
+            all[n++] = line;
+        }
     }
     return all;
 }

@@ -108,6 +108,17 @@ check_mesh(const char *pooler)
     }
 }
 
+bool
+check_stack_name(void)
+{
+    const bool is_valid = matches(get("STACK"), "^([a-z0-9][a-z0-9_-]*)?$");
+
+    if (!is_valid) {
+        TELL("die STACK=%s: allowed: a-z, 0-9, _ and -", get("STACK"));
+    }
+    return is_valid;
+}
+
 void
 check_values(void)
 {
@@ -115,16 +126,13 @@ check_values(void)
     const char *gateway = get("gateway");
 
     set_canonical_spellings();
-    if (!matches(stack, "^[a-z0-9][a-z0-9_-]*$")) {
-        TELL("die STACK=%s: allowed: a-z, 0-9, _ and -", stack);
-    }
     /* PgBouncer stays in the stack over deployments, or it would keep old members and secrets. */
     if (*gateway == '\0') {
         gateway = !names_contain(get("services"), format("%s_pgbouncer", stack)) ? "pgpool"
                   : names_contain(get("services"), format("%s_pgpool", stack))   ? "both"
                                                                                  : "pgbouncer";
     }
-    TELL("gateway %s", gateway);
+    set_here("gateway", gateway);
     for (size_t i = 0; i < HA_COUNT_OF(RULES); i++) {
         const char *value = get(RULES[i].name);
         const bool is_negated = RULES[i].pattern != NULL && RULES[i].pattern[0] == '!';

@@ -3,18 +3,15 @@
 The release's own deploy/hawser says what that stack is. Today's must accept the same files, with
 the real haagent and hapool as judges, on an empty Swarm and on one that runs the release's stack.
 """
-import os
 import pathlib
 import re
-import shutil
-import subprocess
-import tempfile
 
 import pytest
 import yaml
 
+import docker_model
 import release
-from harness import ROOT, Missing, stretch
+from harness import ROOT
 
 RELEASES = (release.FIRST, release.LEVEL_5, release.LEVEL_6)
 ENV_PY = "STACK='inv'\nPOSTGRES_PRIMARY_NODE='node2'\nPORT_DATABASE='5433'\nFQDN='example.org'\n"
@@ -48,13 +45,11 @@ def examples(tree):
     yield from files
 
 
-def render(tree, place, words, **env):
-    done = subprocess.run(
-        [f"{tree}/deploy/hawser", "check", "--env", place / "hawser.env", *words], text=True,
-        stdin=subprocess.DEVNULL, capture_output=True, check=False, timeout=120 * stretch(),
-        env={"PATH": f"{place}:{os.environ['PATH']}", "BUILD": f"{ROOT}/build", "PLACE": place,
-             "CLIENT": shutil.which("docker"), **env})
-    assert done.returncode == 0, f"{tree}: {done.stderr}\n{(place / 'hawser.env').read_text()}"
+def render(tree, engine, words):
+    engine.runs_checks = tree == ROOT
+    done = engine.run("check", "--env", engine.dir / "hawser.env", *words,
+                      program=f"{tree}/deploy/hawser", BUILD=f"{tree}/build")
+    assert done.returncode == 0, f"{tree}: {done.stderr}\n{(engine.dir / 'hawser.env').read_text()}"
     return yaml.safe_load(re.sub(r"^hawser: .*", "", done.stdout, flags=re.M))
 
 
@@ -70,19 +65,24 @@ def facts(stack):
     yield from (("secret", secret["name"]) for secret in stack["secrets"].values())
 
 
-def let_run(stack, stack_name, place):
-    """Each file answers the questions of `docker service inspect` that have its name."""
-    for name, service in stack["services"].items():
-        folder = place / "services" / f"{stack_name}_{name}"
-        folder.mkdir()
-        labels = service["deploy"].get("labels", {})
-        for part, lines in {
-                "Spec.Env": [f"{n}={v}" for n, v in (service["environment"] | labels).items()],
-                "hawser.stack": [labels.get("hawser.stack", "")],
-                "Replicated": [service["deploy"].get("replicas", 1)],
-                "File.Name": [f"{s['target']} {stack['secrets'][s['source']]['name']}"
-                              for s in service.get("secrets", ()) if "target" in s]}.items():
-            (folder / part).write_text("".join(f"{line}\n" for line in lines))
+def provide(engine, lines, stack_name):
+    """All that the file names is in the Swarm."""
+    secrets = {f"{stack_name}_{name}" for name in docker_model.SECRETS}
+    for name, value in lines.items():
+        secrets.update(re.findall(r"[\w.-]+", value) if "SECRET" in name else ())
+        for network in value.split(",") if name == "HAWSER_NETWORKS" else ():
+            engine.add_network(network)
+        if name.endswith("_IMAGE"):
+            engine.add_image(value)
+    for name in secrets:
+        engine.add("secrets", {"Name": name})
+
+
+def let_run(stack, stack_name, engine):
+    engine.write("running.yml", yaml.safe_dump(stack))
+    done = engine.run("stack", "deploy", "-c", engine.dir / "running.yml", stack_name,
+                      program=engine.dir / "docker")
+    assert done.returncode == 0, done.stderr
 
 
 def resolved(stack):
@@ -95,24 +95,19 @@ def resolved(stack):
 
 
 def compare(commit, tree, lines, env_py="", base="deploy/hawser.env"):
-    if not shutil.which("docker"):
-        raise Missing("it needs Docker's client")
-    with tempfile.TemporaryDirectory() as name:
-        place = pathlib.Path(name)
-        place.chmod(0o755)  # PostgreSQL judges settings as its own user
-        (place / "services").mkdir()
-        (place / "docker").symlink_to(f"{ROOT}/tests/cluster/old-releases/either-engine")
-        (place / "ssh").symlink_to(shutil.which("false"))
-        lines = assignments((tree / base).read_text()) | lines
-        (place / "hawser.env").write_text("".join(f"{n}={v}\n" for n, v in lines.items()))
-        (place / "env.py").write_text(env_py)
-        words = ["--env-py", place / "env.py"] if env_py else []
-        old = resolved(render(tree, place, words + ["--print"] * (commit != release.FIRST),
-                              RELEASE=tree))
+    lines = assignments((tree / base).read_text()) | lines
+    stack_name = "inv" if env_py else lines.get("STACK", "hawser")
+    with docker_model.Engine(has_secrets=False) as engine:
+        provide(engine, lines, stack_name)
+        engine.status = {}
+        engine.write("hawser.env", "".join(f"{n}={v}\n" for n, v in lines.items()))
+        engine.write("env.py", env_py)
+        words = ["--env-py", engine.dir / "env.py"] if env_py else []
+        old = resolved(render(tree, engine, words + ["--print"] * (commit != release.FIRST)))
         for is_running in False, True:
             if is_running:
-                let_run(old, "inv" if env_py else lines.get("STACK", "hawser"), place)
-            new = resolved(render(ROOT, place, [*words, "--print"]))
+                let_run(old, stack_name, engine)
+            new = resolved(render(ROOT, engine, [*words, "--print"]))
             lost = set(facts(old)) - set(facts(new)) - UNUSED
             if lines.get("PGPOOL_DEPLOY_MODE") != "global":
                 lost -= {("pgpool", "PGPOOL_NUM_INIT_CHILDREN", "32")}  # a single gateway has 40

@@ -1,11 +1,4 @@
-"""Init scripts, and variables and secrets of other programs, reach the databases' service.
-
-The real Docker client reads and merges the compose files (kept-stack); no engine runs them.
-"""
-import os
-import re
-
-import harness
+"""Init scripts, and variables and secrets of other programs, reach the databases' service."""
 from harness import check
 import rotations
 
@@ -41,43 +34,35 @@ REFUSED = (
     ("HA_INITDB_SCRIPTS=large", "dump.sql: too large for a Docker config"))
 
 
-def write(swarm, name, text, mode=0o644):
-    os.makedirs(os.path.dirname(f"{swarm.dir}/{name}"), exist_ok=True)
-    with open(f"{swarm.dir}/{name}", "w", encoding="utf-8") as f:
-        f.write(text)
-    os.chmod(f"{swarm.dir}/{name}", mode)
-
-
 def scripts_variables_and_secrets_of_other_programs_reach_the_databases():
     with rotations.deployed() as swarm:
-        for name in "secrets/backup_key", "secrets/app_pass", "initdb/10.sql":
-            write(swarm, name, "--", 0o600)
-        write(swarm, "initdb/20.sh", "true", 0o700)
-        write(swarm, "hooks/notify", "true", 0o700)
-        write(swarm, "large/dump.sql", "-" * 512000)
-        write(swarm, "env", rotations.MEMBERS + SET)
+        for name in "backup_key", "app_pass":
+            swarm.add("secrets", {"Name": name})
+        swarm.write("initdb/10.sql", "--", 0o600)
+        swarm.write("initdb/20.sh", "true", 0o700)
+        swarm.write("hooks/notify", "true", 0o700)
+        swarm.write("large/dump.sql", "-" * 512000)
+        swarm.write("env", rotations.MEMBERS + SET)
         swarm.hawser("deploy", AWS_PROFILE="of-the-operator")
-        merged = harness.read(f"{swarm.dir}/merged")
-        database = re.search(r"^  database:\n(?:    .*\n)+", merged, re.M)[0]
-        for wanted in ("APP_NAME: 'it''s $HOME: \"ours\"'", "WALG_S3_PREFIX: s3://bucket/db",
-                       "http_proxy: http://192.0.2.80:3128", "HA_ENV_DIR: /run/secrets/env",
-                       "APP_PASSWORD_FILE: /run/secrets/APP_PASSWORD_FILE",
-                       f'target: APP_PASSWORD_FILE uid: "999" mode: {0o400}',
-                       f"target: /run/secrets/env/AWS_SECRET_ACCESS_KEY mode: {0o400}",
-                       f"target: /docker-entrypoint-initdb.d/10.sql mode: {0o444}",
-                       f"target: /docker-entrypoint-initdb.d/20.sh mode: {0o555}",
-                       f"target: /run/configs/hooks/notify mode: {0o555}",
-                       "HA_HOOKS: /run/configs/hooks", "https://192.0.2.81/hook?a=1&b=2",
-                       "HA_WEBHOOK_SECRET_FILE: /run/secrets/webhook_secret",
-                       "HA_NOTIFY_FILE: /run/secrets/notify_secret",
-                       f"target: webhook_secret mode: {0o400}",
-                       "target: ha_secret"):
-            if wanted not in " ".join(database.replace("$$", "$").split()):
-                yield f"{wanted} is not in {database}"
-        check("of-the-operator" not in merged, "the operator's own variable is deployed")
-        check(merged.count("WALG_S3_PREFIX") == 1, "a gateway gets it too")
+        files = {each["File"]["Name"]: (each["File"]["UID"], each["File"]["Mode"])
+                 for each in swarm.task()["Secrets"] + swarm.task()["Configs"]}
+        yield from map(str, {
+            "APP_NAME": 'it\'s $HOME: "ours"', "WALG_S3_PREFIX": "s3://bucket/db",
+            "http_proxy": "http://192.0.2.80:3128", "HA_ENV_DIR": "/run/secrets/env",
+            "APP_PASSWORD_FILE": "/run/secrets/APP_PASSWORD_FILE", "HA_HOOKS": "/run/configs/hooks",
+            "HA_WEBHOOK_URL": "https://192.0.2.81/hook?a=1&b=2",
+            "HA_WEBHOOK_SECRET_FILE": "/run/secrets/webhook_secret",
+            "HA_NOTIFY_FILE": "/run/secrets/notify_secret"}.items() - swarm.variables().items())
+        yield from map(str, {
+            "APP_PASSWORD_FILE": ("999", 0o400), "webhook_secret": ("0", 0o400),
+            "/run/secrets/env/AWS_SECRET_ACCESS_KEY": ("0", 0o400), "ha_secret": ("0", 0o400),
+            "/docker-entrypoint-initdb.d/10.sql": ("0", 0o444),
+            "/docker-entrypoint-initdb.d/20.sh": ("0", 0o555),
+            "/run/configs/hooks/notify": ("0", 0o555)}.items() - files.items())
+        check("of-the-operator" not in str(swarm.state), "the operator's own variable is deployed")
+        check("WALG_S3_PREFIX" not in swarm.variables("pgpool"), "a gateway gets it too")
         for text, refusal in REFUSED:
-            write(swarm, "env", f"{rotations.MEMBERS}{text}\n")
+            swarm.write("env", f"{rotations.MEMBERS}{text}\n")
             swarm.hawser("check", refusal)
 
 

@@ -1,6 +1,7 @@
 """deploy/hawser on a stack that runs: emergencies, waiting, and other members."""
 import json
 
+from situations import printed
 from stack_files import RIGHT, THERE, hawser_on_a_swarm
 
 TWO = "PRIMARY_IP=192.0.2.11\nREPLICAS_IP=192.0.2.12\n"
@@ -39,12 +40,8 @@ def the_log_of_this_node_stands_in_where_swarm_gives_no_line():
 
 
 def a_success_prints_no_errors():
-    warning = ("image {0} could not be accessed on a registry to record\nits digest. Each node "
-               "will access {0} independently,\npossibly leading to different nodes running "
-               "different\nversions of the image.\n\n")
-    got, said = hawser_on_a_swarm(
-        TWO, "deploy", DEPLOYED=warning.format("hawser-database") + warning.format("far/away"))
-    if got != 0 or "image hawser-database could" in said or warning.format("far/away") not in said:
+    got, said = hawser_on_a_swarm(f"{TWO}HAWSER_PGPOOL_IMAGE=far/away\n", "deploy")
+    if got != 0 or "database:latest could" in said or "far/away:latest could" not in said:
         yield f"{got}: {said}"
 
 
@@ -55,14 +52,11 @@ def other_members_restart_tasks_only_where_the_agents_cannot_take_a_list():
         got, said = hawser_on_a_swarm(THREE, "deploy", **there)
         if got != 0 or ("--force hawser_database" in said) != restarts:
             yield f"{status}: {got}: {said[-600:]}"
-        said = hawser_on_a_swarm(THREE, "check", "--print", **there)[1]
+        said = printed(THREE, **there)
         yield from (f"{status}: there is no {wanted}" for wanted in (
-            f"hawser.HA_JOIN: '{joins}'", "hawser.REPLICAS_IP: '192.0.2.12,192.0.2.13'")
+            f'hawser.HA_JOIN: "{joins}"', "hawser.REPLICAS_IP: 192.0.2.12,192.0.2.13")
             if wanted not in said)
-    labels = "".join(f"hawser.{line}\n" for line in [*THREE.split(), "HA_JOIN=on"])
-    said = hawser_on_a_swarm(THREE, "check", "--print", **THERE, SETTINGS=(
-        'PRIMARY_IP={{index .Service.Labels "hawser.PRIMARY_IP"}}\n' + labels))[1]
-    if "hawser.HA_JOIN: 'on'" not in said:
+    if 'hawser.HA_JOIN: "on"' not in printed(THREE, **THERE, ENV=f"{THREE}HA_JOIN=on"):
         yield "a later deployment lets the nodes found a cluster again"
 
 

@@ -70,7 +70,8 @@ def a_network_with_the_members_addresses_is_named_with_its_cure():
 
 def only_a_registrys_image_takes_the_login_along():
     for image, has_login in ("hawser-database", False), ("192.0.2.1:5000/hawser-database", True):
-        said = hawser_on_a_swarm(f"{RIGHT}HAWSER_DATABASE_IMAGE={image}\n", "deploy", TELLS="1")[1]
+        said = hawser_on_a_swarm(f"{RIGHT}HAWSER_DATABASE_IMAGE={image}\n", "deploy",
+                                 TELLS="service create|stack deploy")[1]
         calls = re.findall(r"^(?:service create|stack deploy) .*", said, re.M)
         if len(calls) < 3 or {"--with-registry-auth" in call for call in calls} != {has_login}:
             yield f"{image}: {calls}"

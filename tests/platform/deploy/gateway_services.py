@@ -1,14 +1,7 @@
-"""How many gateways the stack has, on which ports, and whether there is room for them.
-
-The real Docker client reads and merges the compose files (kept-stack); no engine runs them.
-"""
+"""How many gateways the stack has, on which ports, and whether there is room for them."""
 import os
 import shutil
 
-import yaml
-
-import additions as extras
-import harness
 from harness import ROOT, check
 import rotations
 import shipped
@@ -18,38 +11,37 @@ SHIPPED = "".join(f"{name}={value}\n" for name, value in shipped.settings().item
 
 
 def deploy(swarm, text, words="deploy", refusal=None, **env):
-    extras.write(swarm, "env", rotations.MEMBERS + text)
+    swarm.write("env", rotations.MEMBERS + text)
     said = swarm.hawser(words, refusal, **env)
-    return yaml.safe_load(harness.read(f"{swarm.dir}/merged")), said
-
-
-def ports(service):
-    return sorted((int(port["published"]), port["target"]) for port in service["ports"])
+    return {name: service["Spec"] for name, service in swarm.services().items()}, said
 
 
 def the_shipped_file_gives_two_gateways_and_an_old_one_keeps_its_stack():
     with rotations.deployed() as swarm:
-        pgpool = deploy(swarm, "")[0]["services"]["pgpool"]
-        check("replicas" not in pgpool["deploy"] and ports(pgpool) == [(9999, 9999)], pgpool)
-        pgpool = deploy(swarm, SHIPPED)[0]["services"]["pgpool"]
-        check(pgpool["deploy"]["replicas"] == 2
-              and pgpool["deploy"]["placement"] == {"max_replicas_per_node": 1}, pgpool)
-        check(pgpool["deploy"]["update_config"]["order"] == "stop-first", "no third node is free")
-        check(ports(pgpool) == [(9998, 9998), (9999, 5432)]
-              and pgpool["environment"]["PGPOOL_PORT"] == "5432", pgpool)
-        pgpool = deploy(swarm, f"{SHIPPED}PGPOOL_DEPLOY_MODE=global\n")[0]["services"]["pgpool"]
-        check("replicas" not in pgpool["deploy"], pgpool)
+        pgpool = deploy(swarm, "")[0]["pgpool"]
+        check(pgpool["Mode"] == {"Replicated": {"Replicas": 1}}
+              and swarm.ports("pgpool") == [(9999, 9999)], pgpool)
+        pgpool = deploy(swarm, SHIPPED)[0]["pgpool"]
+        check(pgpool["Mode"] == {"Replicated": {"Replicas": 2}}
+              and pgpool["TaskTemplate"]["Placement"]["MaxReplicas"] == 1, pgpool)
+        check(swarm.ports("pgpool") == [(9998, 9998), (9999, 5432)]
+              and swarm.variables("pgpool")["PGPOOL_PORT"] == "5432", pgpool)
+        three = "PGPOOL_REPLICAS=3\nPGPOOL_NUM_INIT_CHILDREN=8\n"
+        check(deploy(swarm, three)[0]["pgpool"]["UpdateConfig"]["Order"] == "stop-first",
+              "no fourth node is free")
+        pgpool = deploy(swarm, f"{three}PGPOOL_DEPLOY_MODE=global\n")[0]["pgpool"]
+        check(pgpool["Mode"] == {"Global": {}}, pgpool)
         deploy(swarm, "PGPOOL_PORT=5432\n", refusal="PGPOOL_NETWORK_PORT gives it that port")
     return ()
 
 
 def pgpool_gets_the_passwords_as_secrets():
     with rotations.deployed() as swarm:
-        extras.write(swarm, "secrets/shop", "hUsH")
+        swarm.add("secrets", {"Name": "shop"})
         text = ("ROLE_SECRETS=shop\nPGPOOL_USERS_FILE=users\n"
                 "PCP_PASS_SECRET=hawser_superadmin_pass\n")
         deploy(swarm, text, refusal="line 5: PGPOOL_USERS_FILE=users: ")
-        extras.write(swarm, "users", "app:hUsH\n")
+        swarm.write("users", "app:hUsH\n")
         stack, said = deploy(swarm, text)
         mounted = swarm.now()["pgpool"]
         check(mounted["roles/shop"] == "shop" and mounted["pcp_pass"] == "hawser_superadmin_pass"
@@ -66,8 +58,9 @@ def pgpool_gets_only_the_chosen_passwords():
     strict = "HA_GATEWAY_LOGINS=strict\n"
     names = []
     with rotations.deployed() as swarm:
-        for file in ("secrets/shop", "secrets/backup", "users"):
-            extras.write(swarm, file, "app:hUsH\n")
+        for name in "shop", "backup":
+            swarm.add("secrets", {"Name": name})
+        swarm.write("users", "app:hUsH\n")
         for text, wanted in (("", {"shop", "backup"}), (strict, set()),
                              (strict + "PGPOOL_ROLE_SECRETS=shop\n", {"shop"})):
             said = deploy(swarm, both + text)[1]
@@ -77,7 +70,8 @@ def pgpool_gets_only_the_chosen_passwords():
             names.append(mounted["pgpool_users"])
         deploy(swarm, both + "PGPOOL_ROLE_SECRETS=shp\n", refusal="shp is not in ROLE_SECRETS")
     with rotations.deployed() as swarm:
-        extras.write(swarm, "users", "app:hUsH\n")
+        swarm.write("users", "app:hUsH\n")
+        swarm.swarm_id = "another"
         deploy(swarm, "PGPOOL_USERS_FILE=users\n")
         check(len(set(names)) == 1 and swarm.now()["pgpool"]["pgpool_users"] not in names,
               f"the secret's name changes, or is the same in another Swarm: {names}")
@@ -96,18 +90,30 @@ def more_sessions_than_the_servers_allow_are_refused():
         check("note: PGPOOL_NUM_INIT_CHILDREN=100" in said and "lost updates" in said, said)
         said = swarm.hawser("check --gateway both", None)
         check("182 connections to the primary, 80 of them from PgBouncer" in said, said)
-        deploy(swarm, f"{many}POSTGRESQL_CONF=work_mem=8MB|max_connections=102\n")
+        deploy(swarm, "")
+        deploy(swarm, f"{many}POSTGRESQL_CONF=work_mem=8MB|max_connections=102\n", "check")
         for conf, refusal in (("max_connections = '102'\r\n", None),
                               ("#max_connections = 102\n", "has max_connections=100"),
                               ("max_connections 200\nMAX_CONNECTIONS=50\n", "max_connections=50 ")):
-            extras.write(swarm, "conf", conf)
-            deploy(swarm, f"{many}POSTGRESQL_CONF_FILE=conf\n", refusal=refusal)
-        extras.write(swarm, "image", "17\n")  # a member runs here
-        deploy(swarm, many, CONTROL="max_connections setting:              300")
-        extras.write(swarm, "variables", "PGPOOL_NUM_INIT_CHILDREN=45\n")
-        check("note: PGPOOL_NUM_INIT_CHILDREN=45" in deploy(swarm, many, REPLICAS="2")[1],
+            swarm.write("conf", conf)
+            deploy(swarm, f"{many}POSTGRESQL_CONF_FILE=conf\n", "check", refusal)
+        swarm.add_container()
+        swarm.control = "max_connections setting:              300"
+        deploy(swarm, many)
+        swarm.control = ""
+        check("note: PGPOOL_NUM_INIT_CHILDREN=45" in deploy(swarm, many)[1],
               "what runs already passes without a word")
     return ()
+
+
+def publish(swarm, lines):
+    """The Swarm has only services with these ports, and perhaps a constraint."""
+    swarm.remove_stack()
+    for name, port, protocol, mode, *constraint in (x.split(" ", 4) for x in lines.splitlines()):
+        swarm.add("services", {
+            "Name": name, "TaskTemplate": {"Placement": {"Constraints": constraint}},
+            "EndpointSpec": {"Ports": [
+                {"PublishedPort": int(port), "Protocol": protocol, "PublishMode": mode}]}})
 
 
 def a_port_of_another_service_is_refused():
@@ -124,13 +130,15 @@ def a_port_of_another_service_is_refused():
                 ("", "b_database 8432 tcp host node.labels.database != false", None),
                 ("HA_BACKUP=/mnt\n", "b_database 8432 tcp host node.labels.database != false",
                  "HA_BACKUP_PORT=8432: the service b_database")):
-            deploy(swarm, text, refusal=refusal, PORTS=taken)
+            publish(swarm, taken)
+            deploy(swarm, text, "check", refusal)
         both = "deploy --gateway both"
         for text, taken, wanted in (("", "", [6432, 6433, 6434]),
                                     ("", "b_pgbouncer 6434 tcp ingress", [6432, 6433]),
                                     ("PGBOUNCER_READ_PORT=6434\n", "", [6432, 6434])):
-            pgbouncer = deploy(swarm, text, both, PORTS=taken)[0]["services"]["pgbouncer"]
-            check(ports(pgbouncer) == list(zip(wanted, wanted)), f"{text}{taken}: {pgbouncer}")
+            publish(swarm, taken)
+            deploy(swarm, text, both)
+            check(swarm.ports("pgbouncer") == list(zip(wanted, wanted)), f"{text}{taken}")
     return ()
 
 

@@ -73,17 +73,14 @@ def a_removal_asks_at_a_terminal():
 
 
 def a_weaker_policy_asks_at_a_terminal_and_a_script_goes_on():
-    def running(variable):
-        return json.dumps([{"Spec": {"Name": "hawser_database",
-                                     "TaskTemplate": {"ContainerSpec": {"Env": [variable]}}}}])
     for typed, variable, wanted in (("n\n", "HA_SYNC=quorum", (1, True, False)),
                                     ("y\n", "HA_BACKUP=/b", (0, True, True)),
                                     ("", "HA_SYNC=off", (0, False, True))):
-        got = at_a_terminal(typed, "deploy", (1, 2), SPECS=running(variable), MEMBER="c1")
+        got = at_a_terminal(typed, "deploy", (1, 2), ENV=listing(1, 2) + variable, MEMBER="c1")
         if got != wanted:
             yield f"{variable}: {got}"
     got, said = hawser_on_a_swarm(listing(1, 2), "deploy", **stack_of(1, 2), MEMBER="c1",
-                                  SPECS=running("HA_BACKUP=/b"))
+                                  ENV=listing(1, 2) + "HA_BACKUP=/b")
     if got != 0 or "ends the backups" not in said or "is deployed" not in said:
         yield f"{got}: {said[-900:]}"
 
@@ -103,7 +100,7 @@ def a_new_list_founds_no_cluster_beside_silent_members():
                                          ((1, 2, 3), [1, 2, 3], (1, 2), "")):
         said = hawser_on_a_swarm(listing(*after), "check", "--print",
                                  **stack_of(*before, silent=silent, cluster_id=None))[1]
-        if f"hawser.HA_JOIN: '{joins}'" not in said or ("found none" in said) != bool(joins):
+        if f'hawser.HA_JOIN: "{joins}"' not in said or ("found none" in said) != bool(joins):
             yield f"{before} to {after}, {silent} silent: {said[-600:]}"
 
 

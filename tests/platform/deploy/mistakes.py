@@ -1,13 +1,12 @@
 """Honest mistakes in the shipped hawser.env: deploy/hawser check names the line of each.
 
-The real haagent and hapool of the build judge the values; only Docker is stood in for (no-engine).
+The real haagent and hapool of the build judge the values; only Docker is a model.
 """
 from concurrent.futures import ThreadPoolExecutor
 import os
 import re
-import subprocess
-import tempfile
 
+import docker_model
 import harness
 from harness import ROOT
 
@@ -63,15 +62,10 @@ def check_with(line):
     name = re.match(r"\w*", line)[0]
     at = next((i for i, x in enumerate(lines) if re.match(rf"#?{name}=", x)), len(lines))
     lines[at:at + 1] = [line]
-    with tempfile.TemporaryDirectory() as place:
-        os.chmod(place, 0o755)  # PostgreSQL judges settings as its own user
-        os.symlink(f"{ROOT}/tests/platform/deploy/no-engine", f"{place}/docker")
-        with open(f"{place}/hawser.env", "w", encoding="utf-8") as f:
-            f.write("\n".join(lines))
-        done = subprocess.run(
-            [f"{ROOT}/deploy/hawser", "check", "--env", f.name], check=False, text=True,
-            capture_output=True, timeout=120 * harness.stretch(),
-            env={"PATH": f"{place}:{os.environ['PATH']}", "BUILD": f"{ROOT}/build", "PLACE": place})
+    with docker_model.Engine() as engine:
+        engine.runs_checks = True
+        engine.write("hawser.env", "\n".join(lines))
+        done = engine.run("check", "--env", engine.dir / "hawser.env")
     return at + 1, done.returncode, done.stdout + done.stderr
 
 

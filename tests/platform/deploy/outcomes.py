@@ -4,7 +4,7 @@ import json
 from emergencies import TWO
 from stack_files import THERE, hawser_on_a_swarm
 
-RUNNING = THERE | {"SETTINGS": TWO, "RUN": "1", "MEMBER": "c1", "IMAGE": "hawser-database"}
+RUNNING = {"SERVICES": THERE["SERVICES"] + "hawser_declare", "SETTINGS": TWO, "MEMBER": "c1"}
 SWITCHOVER = "hactl switchover 192.0.2.11 --leader 192.0.2.12 "
 
 
@@ -19,7 +19,7 @@ def cluster(leader, silent=None, **more):
 
 def a_repeated_file_brings_its_primary_back_by_a_switchover():
     got, said = hawser_on_a_swarm(TWO, "deploy", **RUNNING, JSON=cluster(2), AFTER=cluster(2),
-                                  MOVED=cluster(1))
+                                  MOVED=cluster(1), ARGS="declare 192.0.2.12")
     yield from (f"there is no {wanted!r}: {got}: {said[-900:]}" for wanted in (
         SWITCHOVER, "primary 192.0.2.11, replicas 192.0.2.12, failover auto\n", "planned: 1",
         "hactl settings unset HA_FAILOVER", "the primary accepts writes")
@@ -28,41 +28,45 @@ def a_repeated_file_brings_its_primary_back_by_a_switchover():
 
 def under_auto_a_repeated_primary_leaves_the_cluster_alone():
     auto = TWO + "HA_FAILOVER=auto\n"
-    stack = RUNNING | {"SETTINGS": auto, "SERVICES": THERE["SERVICES"] + "hawser_declare\n"}
+    stack = RUNNING | {"SETTINGS": auto}
     for status in cluster(2), cluster(2, silent=1):
-        got, said = hawser_on_a_swarm(auto, "deploy", **stack, JSON=status,
-                                      AFTER=status,
-                                      ARGS="[declare 192.0.2.11 --number 0 --wait]")
+        got, said = hawser_on_a_swarm(auto, "deploy", **stack, JSON=status, AFTER=status)
         if got != 0 or "switchover" in said or "hawser: primary 192.0.2.12" not in said:
             yield f"{got}: {said[-900:]}"
     got, said = hawser_on_a_swarm(auto, "deploy", **stack, JSON=cluster(2),
                                   AFTER=cluster(2), MOVED=cluster(1),
-                                  ARGS="[declare 192.0.2.12 --number 0 --wait]")
+                                  ARGS="declare 192.0.2.12")
     if got != 0 or SWITCHOVER not in said:
         yield f"another primary in the file: {got}: {said[-900:]}"
 
 
+def under_auto_a_primary_that_the_restarts_have_moved_stays_there():
+    auto = TWO + "HA_FAILOVER=auto\n"
+    got, said = hawser_on_a_swarm(auto + "TZ=UTC\n", "deploy", "--wait", JSON=cluster(1),
+                                  AFTER=cluster(2), **RUNNING | {"SETTINGS": auto})
+    if got != 0 or "switchover" in said or "hawser: primary 192.0.2.12" not in said:
+        yield f"{got}: {said[-900:]}"
+
+
 def distribute_fails_when_it_leaves_a_node_out():
-    for nodes, status in ("node2 Down\n", 1), ("node1 Down\nnode1 Ready\n", 0):
-        got, said = hawser_on_a_swarm(TWO, "distribute", NODES=nodes)
+    for nodes, status in ("node2", 1), ("", 0):
+        got, said = hawser_on_a_swarm(TWO, "distribute", DOWN=nodes)
         if got != status or ("got nothing: node2" in said) != bool(status):
             yield f"{nodes}: {got}: {said}"
 
 
 def a_deployment_after_the_loss_is_not_planned():
     """The others still count on the primary, whose own agent is silent."""
-    got, said = hawser_on_a_swarm(TWO, "deploy", **RUNNING, JSON=cluster(2), DEAD="192.0.2.12")
-    if got != 0 or "planned: 1" in said:
+    got, said = hawser_on_a_swarm(TWO, "deploy", **RUNNING, JSON=cluster(2), DEAD="192.0.2.12",
+                                  ARGS="declare 192.0.2.12")
+    if got != 0 or "planned: \n" not in said:
         yield f"{got}: {said[-900:]}"
 
 
 def a_stack_that_swarm_does_not_describe_is_not_taken_for_a_new_one():
-    """A single task may be gone, since Swarm drops old ones."""
-    for silent, words, wanted in (("services", ["deploy"], (1, True, False)),
-                                  ("tasks", ["deploy"], (1, True, False)),
-                                  ("services", ["check"], (1, True, False)),
-                                  ("services", ["deploy", "--force"], (0, True, True)),
-                                  ("a-task", ["deploy"], (0, False, True))):
+    for silent, words, wanted in (("tasks", ["deploy"], (1, True, False)),
+                                  ("tasks", ["check"], (1, True, False)),
+                                  ("tasks", ["deploy", "--force"], (0, True, True))):
         got, said = hawser_on_a_swarm(TWO, *words, **RUNNING, JSON=cluster(1), SILENT=silent)
         if (got, "Swarm does not describe" in said, "planned:" in said) != wanted:
             yield f"{silent}, {words}: {got}: {said[-900:]}"
@@ -70,9 +74,8 @@ def a_stack_that_swarm_does_not_describe_is_not_taken_for_a_new_one():
 
 def members_restart_with_a_warning_when_no_agent_answers():
     """The deployment may be what brings the cluster back."""
-    specs = json.dumps([{"Spec": {"Name": "hawser_database"}}])
     for status in "", cluster(1):
-        got, said = hawser_on_a_swarm(TWO, "deploy", **RUNNING, JSON=status, SPECS=specs)
+        got, said = hawser_on_a_swarm(TWO + "TZ=UTC", "deploy", **RUNNING, JSON=status)
         if got != 0 or ("no agent answers, so" in said) == bool(status):
             yield f"{status}: {got}: {said[-900:]}"
 
@@ -87,6 +90,7 @@ def a_primary_that_stays_another_is_a_failure():
             ("", cluster(None, at_risk_bytes=0), "not the primary: it may lack commits", False)):
         # Each pause of the script puts its clock forward.
         got, said = hawser_on_a_swarm(TWO + line, "deploy", **RUNNING, JSON=status, AFTER=status,
+                                      ARGS="declare 192.0.2.12",
                                       **{"BASH_FUNC_sleep%%": "() { SECONDS=$((SECONDS + 40)); }"})
         if got != 1 or wanted not in said or (SWITCHOVER in said) != switches or "accepts" in said:
             yield f"{wanted}: {got}: {said[-900:]}"
@@ -137,6 +141,7 @@ def what_a_node_lacks_stops_only_what_is_new():
     image, ipvs = 'Rejected|node2|"No such image: x"', 'Failed|node2|"task: non-zero exit (96)"'
     for answer, words, stack, status, wanted in (
             (image, "deploy", {}, 1, "node2 lacks the image hawser-database"),
+            ('Rejected|node2|"in any words"', "check", {}, 1, "node2 lacks the image"),
             (image, "check --ssh-user ann", {}, 1, "ssh-copy-id ann@192.0.2.12"),
             (image, "check", RUNNING, 0, "note: node2 lacks the image"),
             (image, "deploy", RUNNING | {"IMAGE": "older"}, 1, "node2 lacks the image"),
@@ -153,6 +158,7 @@ def what_a_node_lacks_stops_only_what_is_new():
 
 CHECKS = (a_repeated_file_brings_its_primary_back_by_a_switchover,
           under_auto_a_repeated_primary_leaves_the_cluster_alone,
+          under_auto_a_primary_that_the_restarts_have_moved_stays_there,
           distribute_fails_when_it_leaves_a_node_out,
           a_deployment_after_the_loss_is_not_planned, a_primary_that_stays_another_is_a_failure,
           a_stack_that_swarm_does_not_describe_is_not_taken_for_a_new_one,

@@ -249,9 +249,10 @@ def what_does_not_run_has_swarms_cause():
 
 def a_wait_does_not_count_what_was_pending_in_the_wait_before():
     """Each update has a pending task at its first look, and then ends."""
-    done = subprocess.run(["bash", "-c", read("deploy/plan.sh") + read("deploy/stages.sh") + """
+    done = subprocess.run(["bash", "-c", f'. "{ROOT}/deploy/waits.sh"' + """
+        trap 'rm -r "$scratch"' EXIT
         say() { :; }; doing() { :; }; die() { echo "$*" >&2; exit 1; }
-        see_tasks() { swarm=([pending]=n2 [blocked]=n2); }
+        swarm=([pending]=n2 [blocked]=n2)
         meanwhile() { SECONDS=$((SECONDS + BLOCKED_SECONDS)) has_ended=1; }
         is_updated() { [ -n "$has_ended" ]; }
         for step in 1 2; do has_ended=''; wait_updated database; done"""],

@@ -1,58 +1,48 @@
 """Which service gets which secret, and in what order. The suite swarm does so on real engines."""
 import contextlib
-import os
-import re
-import shutil
-import subprocess
-import tempfile
 
-import harness
+import docker_model
 from harness import ROOT, check
 
 OLD, NEW = "hawser_pooler_secret", "hawser_pooler_secret.2"
 MEMBERS = "PRIMARY_IP=192.0.2.11\nREPLICAS_IP=192.0.2.12\nWITNESS_IPS=192.0.2.13\n"
 
 
-class Swarm:
-    def __init__(self, folder, client):
-        self.dir = folder
-        self.program = f"{ROOT}/deploy/hawser"
-        self.env = {"PATH": f"{folder}:{os.environ['PATH']}", "KEPT": folder, "CLIENT": client,
-                    "DOCKER_HOST": "unix:///nowhere"}
-        os.symlink(f"{ROOT}/tests/platform/deploy/kept-stack", f"{folder}/docker")
-        for name in ("secrets", "services"):
-            os.mkdir(f"{folder}/{name}")
-        with open(f"{folder}/env", "w", encoding="ascii") as f:
-            f.write(MEMBERS)
+class Swarm(docker_model.Engine):
+    program = f"{ROOT}/deploy/hawser"
 
     def hawser(self, words, refusal=None, **env):
-        done = subprocess.run(
-            [self.program, *words.split(), "--env", f"{self.dir}/env"], check=False,
-            capture_output=True, text=True, env=self.env | env, timeout=120 * harness.stretch())
+        done = self.run(*words.split(), "--env", self.dir / "env", program=self.program, **env)
         check(done.returncode == bool(refusal) and (refusal or "") in done.stderr,
               f"{words}: {done.returncode}: {done.stdout}{done.stderr}")
         return done.stdout + done.stderr
 
     def states(self):
         """After each deployment: {service: {file: secret}}."""
-        for line in harness.read(f"{self.dir}/states").splitlines():
-            state = {}
-            for service, file, secret in re.findall(r"hawser_(\w+):(\S+) ([^,]+)", line):
-                state.setdefault(service, {})[file] = secret
-            yield state
+        return [{name: dict(sorted((s["File"]["Name"], s["SecretName"]) for s in
+                                   docker_model.container_spec(service).get("Secrets", ())))
+                 for name, service in sorted(services.items())} for services in self.history]
 
     def now(self):
-        return list(self.states())[-1]
+        return self.states()[-1]
+
+    def task(self, service="database"):
+        return docker_model.container_spec(self.services()[service])
+
+    def variables(self, service="database"):
+        return dict(entry.split("=", 1) for entry in self.task(service)["Env"])
+
+    def ports(self, service):
+        return sorted((port["PublishedPort"], port["TargetPort"])
+                      for port in self.services()[service]["Endpoint"]["Ports"])
 
 
 @contextlib.contextmanager
-def deployed():
-    client = shutil.which("docker")
-    if not client or not re.search(r"^ +config ", subprocess.run(
-            [client, "stack", "--help"], capture_output=True, text=True, check=False).stdout, re.M):
-        raise harness.Missing("it needs a docker client that has `stack config`")
-    with tempfile.TemporaryDirectory() as folder:
-        swarm = Swarm(folder, client)
+def deployed(text=""):
+    """Two databases and a witness."""
+    with Swarm(2, has_secrets=False) as swarm:
+        swarm.add_node(3, database="false", witness="true")
+        swarm.write("env", MEMBERS + text)
         swarm.hawser("secrets")
         swarm.hawser("deploy --witness")
         yield swarm
@@ -77,7 +67,9 @@ def a_rotation_is_safe_at_each_step_and_goes_on_after_any():
               and set(first["declare"]) == {"operator_secret"}
               and "superadmin_pass" not in first["witness"], f"too many secrets: {first}")
         swarm.hawser("rotate pool", "no such secret; allowed: superuser replication")
-        swarm.hawser("rotate pooler", "Swarm has paused the update", UPDATE="paused")
+        swarm.update_state = "paused"
+        swarm.hawser("rotate pooler", "Swarm has paused the update")
+        swarm.update_state = "completed"
         swarm.hawser("rotate cluster", "another rotation is under way")
         swarm.hawser("rotate pooler --step")
         half = swarm.now()
@@ -86,8 +78,8 @@ def a_rotation_is_safe_at_each_step_and_goes_on_after_any():
         swarm.hawser("rotate pooler --undo", "is in use already")
         swarm.hawser("rotate pooler")
         yield from faults_of_order(list(swarm.states()))
-        for service in os.listdir(f"{swarm.dir}/services"):  # docker stack rm
-            os.unlink(f"{swarm.dir}/services/{service}")
+        swarm.remove_stack()
+        swarm.volumes = ["hawser_database"]
         swarm.hawser("deploy --witness")
         for state in list(swarm.states())[-2:]:
             check(str(state) == str(first).replace(OLD, NEW), f"in the end: {state}")
@@ -98,12 +90,13 @@ def a_first_step_is_undone_and_an_old_stack_gets_its_agents_first():
         first = swarm.now()
         swarm.hawser("rotate replication --step")
         swarm.hawser("rotate replication --undo")
-        if swarm.now() != first or len(os.listdir(f"{swarm.dir}/secrets")) != 8:
+        if swarm.now() != first or len(swarm.state["secrets"]) != 8:
             yield f"after --undo: {swarm.now()}"
-        for service in first:
-            os.truncate(f"{swarm.dir}/services/hawser_{service}", 0)
-        swarm.hawser("deploy", LEVEL="1")
-        order = [set(state) for state in swarm.states()][-3:]
+        for service in swarm.services().values():
+            service["Spec"]["Labels"] |= {"hawser.stack": "1", "hawser.words": ""}
+        swarm.hawser("deploy")
+        order = [{name for name, s in services.items() if s["Spec"]["Labels"]["hawser.stack"] > "1"}
+                 for services in swarm.history[-3:]]
         if order != [{"database"}, {"database", "witness"}, set(first)]:
             yield f"the order of an update: {order}"
 
@@ -111,10 +104,11 @@ def a_first_step_is_undone_and_an_old_stack_gets_its_agents_first():
 def the_image_that_swarm_would_pull_is_the_one_that_is_checked():
     """Its tag has moved to another major version, and this manager still has the former image."""
     with deployed() as swarm:
-        for name, text in (("env", f"{MEMBERS}HAWSER_DATABASE_IMAGE=example.org/database\n"),
-                           ("image", "17\n"), ("registry", "18\n")):
-            with open(f"{swarm.dir}/{name}", "w", encoding="ascii") as f:
-                f.write(text)
+        name = "example.org/database:1"
+        swarm.write("env", f"{MEMBERS}HAWSER_DATABASE_IMAGE={name}\n")
+        swarm.registry[name] = swarm.add_image(name, day=2, description="servers=18.1")
+        swarm.add_image(name)
+        swarm.add_container()
         swarm.hawser("check --resolve-image never")
         before = list(swarm.states())
         for words in ("deploy", "rotate pooler"):
@@ -144,11 +138,23 @@ def a_site_with_its_own_certificates_rotates_its_cluster_secret_alone():
             swarm.hawser("rotate cluster", "--from FILE, at both sites")
             f.write("HA_TLS_DIR=/etc/hawser/tls\n")
         swarm.hawser("rotate cluster")
-        if os.path.exists(f"{swarm.dir}/rotation"):
+        if "hawser_rotation" in map(docker_model.name_of, swarm.state["configs"]):
             yield "it waits for the other site"
 
 
-CHECKS = (a_site_with_its_own_certificates_rotates_its_cluster_secret_alone,
+def an_expelled_member_holds_up_no_rotation():
+    with deployed() as swarm:
+        swarm.state["nodes"].pop(1)
+        swarm.hawser("rotate cluster", "192.0.2.12 is no node")
+        swarm.status = swarm.healthy_status() | {"expelled": ["192.0.2.12"]}
+        swarm.status["members"].pop(1)
+        if "writes wait during each restart" not in (said := swarm.hawser("rotate cluster")):
+            yield said
+        check(swarm.now()["database"]["ha_secret"] == "hawser_ha_secret.2", swarm.now())
+
+
+CHECKS = (an_expelled_member_holds_up_no_rotation,
+          a_site_with_its_own_certificates_rotates_its_cluster_secret_alone,
           the_image_that_swarm_would_pull_is_the_one_that_is_checked,
           a_secret_of_two_sites_is_rotated_in_single_steps_to_a_given_value,
           a_rotation_is_safe_at_each_step_and_goes_on_after_any,

@@ -70,6 +70,8 @@ def a_word_that_the_scripts_compare_is_in_the_table():
     rows = variable_rows.rows()
     text = "".join(map(harness.read, [f"{ROOT}/deploy/hawser", *glob.glob(f"{ROOT}/deploy/*.sh")]))
     compared = re.findall(r'\$\{?([A-Z_]+)(?::-\w*)?\}?"? [!=]?= "?([a-z-]+)"? [\]&|]', text)
+    for path in glob.glob(f"{ROOT}/tools/hadeploy/*.c"):
+        compared += re.findall(r'\bis\("([A-Z_]+)", "([a-z-]+)"\)', harness.read(path))
     assert compared
     for name, word in compared:
         if name in rows and ".why_not" not in rows[name] and word not in VALUES.get(name, ()):
@@ -83,7 +85,7 @@ def other_spellings_give_the_same_stack():
               "HA_HTTP_TLS": "required", "HA_CLONE_FROM": "replica"}
     typed = {name: respell(rng, value) for name, value in chosen.items()}
     with rotations.deployed() as swarm:
-        wanted, *others = (gateway_services.deploy(swarm, text, **env)[0]["services"]
+        wanted, *others = (gateway_services.deploy(swarm, text, **env)[0]
                            for text, env in ((lines(chosen), {}), (lines(typed), {}), ("", typed)))
     for services, name in itertools.product(others, ("database", "pgpool")):
         if services[name] != wanted[name]:

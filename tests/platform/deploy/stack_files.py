@@ -1,8 +1,8 @@
 """The files of deploy/ agree with each other and the programs; wrong variables are refused.
 
 Goal:   nothing that a person writes into hawser.env is without effect and without a word.
-Method: deploy/hawser itself with small files, and the hadeploy of the build. A few lines of shell
-        answer in Docker's place; where the nodes do not count, what is right comes as far as "no
+Method: deploy/hawser itself with small files, and the hadeploy of the build. A model answers
+        Docker's client; where the nodes do not count, what is right comes as far as "no
         manager of a Swarm". What the agent and the gateway know is read from their sources. No
         engine, no network, a few seconds.
 """
@@ -13,79 +13,12 @@ import re
 import subprocess
 import tempfile
 
-import harness
 from harness import ROOT
+from situations import hawser_on_a_swarm, printed
 
 RIGHT = "PRIMARY_IP=192.0.2.11\n"
 PASSED = "this engine is no manager of a Swarm"
 # What makes the declaration, and what whoever leads Raft goes by: a witness must have them too.
-# Three nodes; node3 was joined anew, so its old self is there as well.
-DOCKER = """#!/bin/bash
-. tests/platform/deploy/in-image.sh
-[ -z "${TELLS:-}" ] || echo "$*" | head -n 1 >>"$0.typed"
-case "$1 $2" in
-"node ls") [[ -z ${HANGS:-} || -e $0.hung ]] || { : >"$0.hung"; exec sleep 100; }
-    [ -z "${LOST:-}" ] || { echo "The swarm does not have a leader." >&2; exit 1; }
-    [[ $* != *.Status* ]] || printf '%s' "${NODES:-}" ;;
-"info --format") [[ $3 != '{{.Name}}' ]] || echo node1 ;;
-"node inspect")
-    cat >/dev/null
-    [[ $* != *'range $k, $v := .Spec.Labels'* ]] || { printf '%s' "${LABELS:-}"; exit; }
-    printf 'node%s w 192.0.2.1%s \\n' 1 1 2 2 3 3 3 3 ;;
-"service ls") [ "${SILENT:-}" != ls ] || exit 1; printf '%s' "${SERVICES:-}" ;;
-"service inspect")
-    [[ $* = *--format* || ${SERVICES:-} != *"$3"* ]] ||
-        { [ "${SILENT:-}" != services ] || exit 1; echo "${SPECS:-[]}"; exit; }
-    [[ -z ${UPDATED:-} || ( $* != *running* && $* != *UpdateStatus* ) ]] || exit 0
-    [ "${SILENT:-}" != inspect ] || exit 1
-    [ -n "${SERVICES:-}" ] || exit 1
-    case "$*" in
-    *hawser.stack*) echo "${LEVEL:-}" ;;
-    *.SecretName*.File*) ;;
-    *.File.Name*) printf '%s' "${SECRETS:-}" ;;
-    *JobIteration*) echo "${RUN:-0}" ;;
-    *.Args*) echo "${ARGS:-}" ;;
-    *.Mounts*) echo "${VOLUME:-}" ;;
-    *.Image}}\\ *) echo "${IMAGE:-}" ;;
-    *.Env*) printf '%s' "${SETTINGS:-}" ;;
-    *) exit 1 ;;
-    esac ;;
-"config ls") [[ $4 != *hawser.cluster* ]] || echo "${KEPT_ID:-}" ;;
-"config create" | "config rm") echo "$*" >>"$0.typed" ;;
-"volume inspect") [ -n "${HAS_VOLUME:-}" ] ;;
-"secret inspect") [[ ! "${NO_SECRETS:-}" =~ $3 ]] ;;
-"service ps") [[ $* != *_check_*_database ]] || { echo "${PROBED:-Complete}"; exit; }
-    [[ $* != *_check_*_volumes ]] || { echo "$VOLUMES"; exit; }
-    [[ $* != *_check_* ]] || { echo Complete; exit; }
-    [[ $* != *_database*_pgpool* ]] || { echo t1 t2; exit; }
-    echo 'node2: "port is already allocated"' ;;
-"stack --help") echo "  config " ;;
-"stack config") echo "# the tasks name $MEMBERS_PRIMARY_IP"
-    for word in "$@"; do [ ! -f "$word" ] || cat "$word"; done ;;
-"service logs") echo "${LOG:-$*}" ;;
-"ps -q" | "ps -a") echo "${MEMBER:-}" ;;
-"inspect --format" | "image inspect") printf '%s' "${SETTINGS:-}" ;;
-"inspect --type") [ "${SILENT:-}" != tasks ] || { echo []; exit 1; }
-    [ "${SILENT:-}" != a-task ] || { echo '[{"ID": "t1"}]'; exit 1; }
-    [[ $* != *JobIteration* ]] || echo "1 complete" ;;
-"logs --tail") echo "$*" ;;
-"network inspect") [[ $* != *Subnet*" ${SUBNET% *}" ]] || { echo "${SUBNET#* }"; exit; }
-    [[ $* = *absent ]] || echo swarm ;;
-"service update") echo "$*" >&2 ;;
-"stack deploy") printf '%s' "${DEPLOYED:-}" >&2; echo "planned: $HACTL_PLANNED"
-    for word in "$@"; do [ ! -f "$word" ] || grep -m 1 ' hawser.HA_CLUSTER_ID' "$word"
-    done >>"$0.typed"
-    echo "${AFTER:-$(as_deployed)}" >"$0.status" ;;
-"stack ps") printf '%s' "${TASKS:-}" ;;
-"run --rm" | "exec -e" | "exec c1")
-    [[ $* != *"HA_URL=http://${DEAD:-}:8008 "* && $* != *"HA_URL= "* ]] || exit 3
-    [[ $* != *--json ]] || { cat "$0.status" 2>/dev/null || echo "${JSON:-}"; exit; }
-    [[ $* != *switchover* ]] || { echo "$*" >>"$0.typed"; echo "${MOVED:-$AFTER}" >"$0.status"; }
-    echo "$*"; printf '%s' "${STATUS:-}"
-    [ -z "${LABELS:-}" ] || echo "labels: $HA_NODE_LABELS."
-    exit "${ANSWER:-0}" ;;
-esac
-"""
 OF_ALL_AGENTS = {"PRIMARY_IP", "REPLICAS_IP", "WITNESS_IPS", "READER_IPS",
                  "HA_FAILOVER", "HA_LEASE_MS",
                  "HA_MAX_LAG", "HA_SYNC", "HA_SYNC_COUNT", "HA_BOOT_GRACE_MS",
@@ -95,24 +28,6 @@ OF_ALL_AGENTS = {"PRIMARY_IP", "REPLICAS_IP", "WITNESS_IPS", "READER_IPS",
 def read(path):
     with open(os.path.join(ROOT, path), encoding="utf-8") as f:
         return f.read()
-
-
-def hawser_on_a_swarm(text, *words, terminal=None, **environment):
-    """What deploy/hawser says to a file of variables: status and text."""
-    with tempfile.NamedTemporaryFile(suffix=".env") as f, tempfile.TemporaryDirectory() as d:
-        f.write(text if isinstance(text, bytes) else text.encode())
-        f.flush()
-        for name, program in ("docker", DOCKER), ("ssh", "#!/bin/sh\nexit 255\n"):
-            with open(f"{d}/{name}", "w", encoding="utf-8") as stand_in:
-                stand_in.write(program)
-            os.chmod(f"{d}/{name}", 0o755)
-        done = subprocess.run(
-            ["deploy/hawser", *(words or ["check"]), "--env", f.name], cwd=ROOT, check=False,
-            stdin=terminal, stdout=subprocess.PIPE, stderr=terminal or subprocess.PIPE,
-            text=True, timeout=60 * harness.stretch(),
-            env={"PATH": f"{d}:{os.environ['PATH']}"} | environment)
-        typed = harness.read(f"{d}/docker.typed")
-    return done.returncode, done.stdout + (done.stderr or "") + typed
 
 
 def hawser(text, *words, **environment):
@@ -132,16 +47,14 @@ def the_table_has_every_variable_and_every_one_is_used():
     for path in glob.glob("deploy/*", root_dir=ROOT):
         found = names(read(path), r"\$\{?([A-Z][A-Z0-9_]*)")
         (of_files if path.endswith(".yml") else of_scripts).update(found)
-    of_scripts |= names(read("deploy/configs.sh"), r"(\w+_FILE) \S+ 04")
-    of_scripts |= names(read("deploy/extras.sh"), r"find_named_secret ([A-Z]\w+)")
-    of_scripts |= names(read("tools/hadeploy/members.c"), r'get\("(\w+)"')
+    for path in glob.glob("tools/hadeploy/*.c", root_dir=ROOT):
+        of_scripts |= names(read(path), r'"([A-Z]\w+)"')
     if len(of_gateways) < 8 or len(of_files) < 50:
         yield f"only {len(of_gateways)} and {len(of_files)} variables were found"
     yield from (f"{n}: hapool reads it, and the table lacks it" for n in of_gateways - table)
     yield from (f"{n}: nothing in deploy/ uses it" for n in settable - of_files - of_scripts)
-    scripts = "".join(map(read, ["deploy/hawser", *glob.glob("deploy/*.sh", root_dir=ROOT)]))
     yield from (f"{n}: a stack file has it, and neither hawser.env nor deploy/hawser sets it"
-                for n in of_files - settable if not re.search(rf"\b{n}=", scripts))
+                for n in of_files - settable - of_scripts)
 
 
 def the_check_gets_the_defaults_of_the_stack():
@@ -161,11 +74,11 @@ def files_become_configs_that_are_named_by_their_content():
         seen = set()
         for line in ("host all a all reject", "host all b all reject"):
             print(line, file=f, flush=True)
-            said = hawser_on_a_swarm(text, "check", "--print")[1]
-            seen |= names(said, r"name: (hawser_pg_hba.conf_\w{12}),")
+            said = printed(text)
+            seen |= names(said, r"name: (hawser_pg_hba.conf_\w{12}) ")
             yield from (f"there is no {wanted}: {said}" for wanted in (
                 "-e HA_HBA_FILE=/tmp/configs/pg_hba.conf ", "HA_HBA_FILE: /run/configs/pg_hba.conf",
-                "target: roles/app, mode: 0400", "target: roles/backup, mode: 0400")
+                "target: roles/app mode: 256", "target: roles/backup mode: 256")
                 if wanted not in said)
         if len(seen) != 2:
             yield f"two contents have the names {seen}"
@@ -196,8 +109,8 @@ def the_clients_ca_is_a_certificate_that_postgresql_can_read():
             said = hawser(f"{RIGHT}CLIENT_CA_FILE={f.name}\n")[1]
             if "has a private key, or no certificate" not in said:
                 yield f"{name}: {said}"
-        said = hawser_on_a_swarm(f"{RIGHT}CLIENT_CA_FILE={place}/ca\n", "check", "--print")[1]
-    if "target: /run/configs/client-ca.crt, mode: 0444" not in said:
+        said = printed(f"{RIGHT}CLIENT_CA_FILE={place}/ca\n")
+    if "target: /run/configs/client-ca.crt mode: 292" not in said:
         yield f"it is not where docs/guide/settings.md says: {said}"
 
 
@@ -284,7 +197,7 @@ def what_is_right_goes_on_to_docker():
         if status != 1 or said.count("\n") - said.count("hawser: ... ") != 1 or PASSED not in said:
             yield f"{text[:60]!r}...: {said}"
     said = hawser(RIGHT + "HA_FAILOVR=auto\n", "status")[1]
-    if "HA_FAILOVR" not in said or "hactl status" not in said:
+    if "HA_FAILOVR" not in said or "hactl hawser-database status" not in said:
         yield f"a mistyped name keeps from asking for the state: {said}"
 
 
@@ -335,7 +248,7 @@ def files_are_read_as_people_save_them():
     text = ("\ufeffexport STACK = 'shop'\r\n PRIMARY_IP=192.0.2.11 # ours\r\nAWS_KEY=a # b\r\n"
             'HAWSER_DATABASE_IMAGE="mine" # new\r\n')
     got, said = hawser_on_a_swarm(text, "check", "--print")
-    if got != 0 or "\"AWS_KEY\": 'a # b'" not in said or " mine sh -c" not in said:
+    if got != 0 or "AWS_KEY: 'a # b'" not in said or " mine sh -c" not in said:
         yield f"{got}: {said[:900]}"
     for value, is_told in (("${STACK}_db", True), ("'${STACK}_db'", False), ("a # $B", False)):
         said = hawser(f"{RIGHT}POSTGRES_DB={value}\n")[1]
@@ -388,7 +301,8 @@ def the_state_is_told_whoever_is_lost():
     for environment, status, wanted in (
             ({}, 0, ""), ({"ANSWER": "1"}, 1, ""), ({"LOST": "1"}, 0, ""),
             ({"LOST": "1", "ANSWER": "3"}, 3, "does not have a leader"),
-            ({"ANSWER": "3"}, 3, 'node2: "port is already allocated"')):
+            ({"ANSWER": "3", "TASKS": "port is already allocated", **THERE}, 3,
+             'node2: "port is already allocated"')):
         got, said = hawser_on_a_swarm(three, "status", **environment)
         if got != status or asked not in said or wanted not in said:
             yield f"{environment}: {got}: {said}"
@@ -414,7 +328,7 @@ def a_changed_declaration_names_the_primary_of_the_file():
                          ("HA_FAILOVER=auto", "192.0.2.11"), ("HA_SYNC_COUNT=1", "192.0.2.11")):
         said = hawser_on_a_swarm(f"{RIGHT}REPLICAS_IP=192.0.2.12\n{line}\n", "check", "--print",
                                  **THERE, SETTINGS=running)[1]
-        if f"# the tasks name {wanted}\n" not in said:
+        if f"hawser.PRIMARY_IP: {wanted}\n" not in said:
             yield f"{line}: {said[:600]}"
 
 
@@ -444,22 +358,20 @@ def the_alerts_know_every_state_that_stays_bad():
         yield f"rule {rule}: no alert, or one without need"
 
 
-THERE = {"SERVICES": "hawser_database\nhawser_pgpool\n", "LEVEL": "2",
-         "VOLUME": "hawser_database /var/lib/postgresql",
-         "SECRETS": "ha_secret hawser_ha_secret\nsuperadmin_pass hawser_superadmin_pass\n"}
+THERE = {"SERVICES": "hawser_database\nhawser_pgpool\n"}
 OF_ANOTHER_VERSION = (
     ({}, 0, "everything is valid", "older deploy/hawser"),
     ({"LEVEL": "3"}, 1, "was deployed by a newer deploy/hawser (stack level 3, this one knows 2)",
      "everything is valid"),
-    ({"SILENT": "ls"}, 1, "Docker does not say what runs in the stack hawser", "is valid"),
-    ({"SILENT": "inspect"}, 1, "Docker does not say what runs in the stack hawser", "is valid"),
-    ({"LEVEL": "", "SETTINGS": "HA_HTTP_PORT=8008\n"}, 0,
+    ({"SILENT": "services$"}, 1, "Docker does not say what runs in the stack hawser", "is valid"),
+    ({"SILENT": "services/"}, 1, "Docker does not say what runs in the stack hawser", "is valid"),
+    ({"LEVEL": ""}, 0,
      "an older deploy/hawser deployed hawser_database hawser_pgpool;", "newer"),
-    ({"LEVEL": "", "SETTINGS": "PRIMARY_IP=192.0.2.11\n"}, 1,
+    ({"LEVEL": "", "ENV": RIGHT}, 1,
      "these services are not Hawser's: hawser_database hawser_pgpool; nothing was", "older"),
     ({"SERVICES": "hawser_database\nhawser_backup\n"}, 0,
      "hawser_backup is not known to these files and stays as it is", "hawser_database is not"),
-    ({"SETTINGS": "HA_SYNC=on\nHA_OF_OLD=1\nHA_HBA_FILE=/x\nTZ=UTC\n"}, 0,
+    ({"ENV": "HA_SYNC=on\nHA_OF_OLD=1\nHA_HBA_FILE=/x\nTZ=UTC\n"}, 0,
      "hawser_database has settings that these files do not know, and a deployment ends them: "
      "HA_OF_OLD\n", "them: HA_SYNC"),
     ({"VOLUME": "hawser_data /var/lib/postgresql/data"}, 1,
@@ -475,7 +387,7 @@ def a_stack_of_another_version_is_refused_or_told_about():
         got, said = hawser_on_a_swarm(RIGHT, **THERE | changes)
         if got != status or wanted not in said or unwanted in said:
             yield f"{changes}: {got}: {said}"
-    got, said = hawser_on_a_swarm(RIGHT, "check", "--replace", **THERE | {"LEVEL": ""})
+    got, said = hawser_on_a_swarm(RIGHT, "check", "--replace", **THERE, LEVEL="", ENV=RIGHT)
     if got != 0 or "a deployment replaces hawser_database hawser_pgpool" not in said:
         yield f"--replace: {got}: {said}"
     for words in (["deploy"], ["declare", "node2"], ["secrets"]):
@@ -492,7 +404,8 @@ def an_own_pki_reaches_the_services_that_the_stack_has():
     for gateway, wanted in ("pgpool", {"pgpool"}), ("both", {"pgpool", "pgbouncer"}):
         got, said = hawser_on_a_swarm(f"{RIGHT}HA_TLS_DIR=/etc/tls\n", "check", "--print",
                                       "--gateway", gateway)
-        if got != 0 or names(said, r"^  (\w+):\s+\{?volumes: \*") != wanted | {"database"}:
+        if got != 0 or wanted | {"database"} != names(
+                said, r"^  (\w+):\n(?:    .*\n)*? +target: /var/lib/hawser-tls"):
             yield f"{gateway}: {got}: {said[-600:]}"
     for line in "HA_TLS_DIR=tls", "HA_TLS_CA_FILE=/ca.crt":
         got, said = hawser_on_a_swarm(f"{RIGHT}{line}\n")
@@ -501,7 +414,7 @@ def an_own_pki_reaches_the_services_that_the_stack_has():
 
 
 def every_service_says_the_level_of_its_files():
-    level = re.search(r"^STACK_LEVEL=(\d+)$", read("deploy/before.sh"), re.M)[1]
+    level = re.search(r"STACK_LEVEL (\d+)$", read("tools/hadeploy/deployment.h"), re.M)[1]
     for path in sorted(os.listdir(f"{ROOT}/deploy")):
         is_of_stack = path.endswith(".yml") and path not in ("monitoring.yml", "compose.yml")
         text = read(f"deploy/{path}") if is_of_stack else ""
@@ -517,8 +430,7 @@ def the_stack_has_the_poolers_that_were_chosen():
             (["--gateway", "both"], "", {"pgpool", "pgbouncer"}),
             ([], "hawser_pgbouncer", {"pgbouncer"}),
             ([], "hawser_pgbouncer\nhawser_pgpool", {"pgpool", "pgbouncer"})):
-        got, said = hawser_on_a_swarm(RIGHT, "check", "--print", *options, SERVICES=running,
-                                      LEVEL="2")
+        got, said = hawser_on_a_swarm(RIGHT, "check", "--print", *options, SERVICES=running)
         if (got != 0 or names(said, r"^  (pg\w+):$") != wanted
                 or names(said, r"hawser-(\w+) /usr/sbin/hapool --check") != wanted
                 or ("PGPOOL_HOSTS:" in said) != ("pgpool" in wanted)):
@@ -556,10 +468,10 @@ def labels_of_nodes_reach_the_check_and_the_job_alone():
 def an_upgrade_is_asked_for_in_a_members_container():
     for words in (["17", "--check"], ["17", "--mode", "copy", "--hold"], ["--undo"], []):
         status, said = hawser_on_a_swarm(RIGHT, "upgrade", *words, MEMBER="c1", ANSWER="4",
-                                         UPDATED="1")
+                                         **THERE)
         if status != 4 or " ".join(["exec c1 hactl upgrade", *words]) + "\n" not in said:
             yield f"upgrade {words}: {status} {said}"
-    said = hawser_on_a_swarm(RIGHT, "upgrade", "--finish", MEMBER="c1", UPDATED="1")[1]
+    said = hawser_on_a_swarm(RIGHT, "upgrade", "--finish", MEMBER="c1", **THERE)[1]
     if "hactl upgrade --finish" not in said or "next, set HAWSER_DATABASE_IMAGE" not in said:
         yield f"upgrade --finish: {said}"
     if "no member runs on this node" not in (said := hawser_on_a_swarm(RIGHT, "upgrade")[1]):

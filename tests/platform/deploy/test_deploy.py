@@ -4,10 +4,17 @@ import pytest
 import collect
 
 CHECKS = [check for module in collect.modules(__file__, "*.py") for check in module.CHECKS]
+# The others deploy on the model, which takes minutes in all.
+OF_FILES = ("env_py", "first_hour", "mistakes", "plans", "spellings", "stack_files")
 
 
-@pytest.mark.default
-@pytest.mark.parametrize("scenario", map(collect.parameter, CHECKS))
+def in_its_tier(check):
+    parameter = collect.parameter(check)
+    tier = pytest.mark.default if check.__module__ in OF_FILES else pytest.mark.ci
+    return pytest.param(check, id=parameter.id, marks=parameter.marks or tier)
+
+
+@pytest.mark.parametrize("scenario", map(in_its_tier, CHECKS))
 def test(scenario):
     found = list(scenario())
     assert not found, "\n".join(found)

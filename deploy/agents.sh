@@ -1,0 +1,197 @@
+# shellcheck shell=bash
+# Part of deploy/hawser: asking the agents. Swarm gives a manager no secret, so it reads without
+# verification. Where they demand a client certificate, which neither it nor the job `declare` has,
+# hactl runs in a member's container on this node.
+# shellcheck source=deploy/common.sh
+. "${BASH_SOURCE[0]%/*}/common.sh"
+
+only_agent='' # the address of the one that is asked, instead of all
+
+# The container of a member on this node.
+member_here() { docker ps -q -f "name=/${STACK}_database\\." -f "name=/${STACK}_witness\\." | sed -n 1p; }
+
+agents_url() {
+    local address url='' all
+    local scheme=http # which agents of level 1 speak, too
+    [ "${HA_HTTP_TLS:-}" != required ] || scheme=https
+    # A witness as well: who leads the agents knows why there is no primary, and that may be it.
+    all="${PRIMARY_IP:-} ${REPLICAS_IP:-} ${WITNESS_IPS:-} ${READER_IPS:-} ${RUNNING_MEMBERS:-}"
+    for address in ${only_agent:-${all//,/ }}; do
+        [[ $address != *:* ]] || address="[$address]"
+        [[ $url = *"//$address:"* ]] || url+="${url:+,}$scheme://$address:${HA_HTTP_PORT:-8008}"
+    done
+    echo "$url"
+}
+
+# What hactl tells to type works on each node that runs a database.
+ask_agents() {
+    local id url as="HACTL_AS=docker exec \$(docker ps -qf name='/${STACK}_database\\.') hactl"
+    local cause="HACTL_CAUSE=${swarm[explains]:+the cause is below}"
+    url=$(agents_url)
+    if [ "${HA_HTTP_CLIENT_CERT:-}" != required ]; then
+        in_reader /dev/null "HA_URL=$url" "$as" "$cause" "$@"
+        return
+    fi
+    id=$(member_here)
+    if [ -z "$id" ]; then
+        say "HA_HTTP_CLIENT_CERT=required: no member runs on this node now; allowed: a manager that runs one" >&2
+        return 3
+    fi
+    docker exec -e "$as" -e "$cause" ${HA_NODE_LABELS:+-e HA_NODE_LABELS -e HA_MEMBERS -e HACTL_PLANNED} \
+        ${only_agent:+-e "HA_URL=${url/http:/https:}"} "$id" "$@"
+}
+
+as_operator() {
+    local id
+    id=$(member_here)
+    if [ -n "$id" ]; then docker exec "$id" hactl "$@"; else in_task OPERATOR "$@"; fi
+}
+
+# In the place of the job. The container may not have started yet, or be replaced meanwhile.
+declare_from_member() {
+    local until=$((SECONDS + 600)) status
+    doing "declaring $PRIMARY_IP"
+    while :; do
+        status=0
+        ask_agents hactl declare "$PRIMARY_IP" --number "${HA_DECLARATION:-0}" --wait || status=$?
+        [ "$status" -ne 0 ] || return 0
+        if [ "$status" -eq 2 ] || [ "$SECONDS" -ge "$until" ]; then
+            die "the primary $PRIMARY_IP is not declared, or does not accept writes yet: $(me status)"
+        fi
+        meanwhile 5
+    done
+}
+
+# Of all agents, or of the one at $1.
+ask_status() { only_agent=${1:-} ask_agents hactl status --json; }
+
+# Fills `seen`, and has the exit status of hactl status.
+see_status() {
+    local status=0
+    seen=()
+    [ -n "$reader" ] || return 3
+    mkdir -p "$scratch/agents"
+    ask_status '' >"$scratch/agents/status" 2>/dev/null || status=$?
+    judge "$scratch/agents"
+    return "$status"
+}
+
+# ---- the verb `status` ----
+
+# What Swarm says of databases that it cannot keep running: a port that is taken, an agent that ends.
+tell_tasks() {
+    local said
+    said=$(docker service ps --no-trunc --format '{{.Node}}: {{.Error}}' "${STACK}_database" 2>&1 |
+        grep -v ': $' | sort -u | head -n 9) || true
+    [ -z "$said" ] || say "Swarm says of the databases' tasks:"$'\n'"$said"
+    say "the agents' last log lines: $(me logs)"
+}
+
+# The deployment is needed too: under HA_FAILOVER=declared the primary returns by itself to the member that was
+# deployed last.
+tell_drift_of_file() {
+    [ -n "${seen[would_move_primary]:-}" ] || return 0
+    echo "Warning: ${set_in[POSTGRES_PRIMARY_NODE]:-${set_in[PRIMARY_IP]:-the environment}}: the primary is" \
+        "${POSTGRES_PRIMARY_NODE:-$PRIMARY_IP} there, but ${seen[head]} in the cluster; the next deployment can" \
+        "move the primary"
+    echo "  What to do: To keep it where it is, ${seen[edit_to_keep]} there, and deploy."
+    echo "  See docs/troubleshooting.md#the-deployment-differs-from-the-cluster"
+}
+
+ask_swarm_for_members() {
+    add_swarm 0 || return
+    if [ -n "$reader" ]; then decide look 2>/dev/null; else find_running_members service "${STACK}_database"; fi
+}
+
+# A Swarm without a leader holds the status up only if the file and this node lead to no agent.
+show_status() {
+    local status=0 printing surveying
+    timeout 2 docker node ls -q >/dev/null 2>&1 && survey_tasks &
+    surveying=$!
+    ask_agents hactl status >"$scratch/said" 2>"$scratch/unsaid" &
+    printing=$!
+    see_status || true
+    wait "$printing" || status=$?
+    ! wait "$surveying" || [ -z "$reader" ] || judge "$scratch/swarm"
+    if { ! contains "$status" 0 1 5 && ask_swarm_for_members; } || [ -n "${swarm[explains]:-}" ]; then
+        doing "asking the agents"
+        status=0
+        ask_agents hactl status >"$scratch/said" 2>"$scratch/unsaid" || status=$?
+        if [ "$status" -eq 3 ]; then tell_tasks >>"$scratch/said"; else see_status || true; fi
+    fi
+    doing ''
+    cat "$scratch/unsaid" >&2
+    cat "$scratch/said"
+    [ -z "${swarm[warning]:-}" ] || echo "${swarm[warning]}"
+    tell_drift_of_file
+    return "$status"
+}
+
+# ---- the verbs `logs`, `declare` and `upgrade` ----
+
+# Docker waits without end for the log of a task whose node is off, after it showed all others; and
+# for some seconds after a service began it shows nothing, and calls that well.
+logs() {
+    local status=0 said
+    doing "waiting for the log"
+    if [ -n "${option[lost]}" ]; then
+        local_log "${*: -1}" || die "no container of ${*: -1} is on this node; try another one"
+        return
+    fi
+    said=$(timeout 10 docker service logs "$@" 2>&1) || status=$?
+    [ -z "$said" ] || printf '%s\n' "$said"
+    # After the loss of a manager, Swarm may reach no node for a while.
+    if [[ $1 != --raw && $said != *@*" | "* ]] && local_log "${*: -1}"; then
+        return 0
+    elif [ "$status" -eq 124 ]; then
+        say "note: a node does not answer; the log of its task is missing here"
+    elif [ -z "$said" ]; then
+        say "note: Docker has no log yet; try again in a moment"
+    fi
+    return 0
+}
+
+local_log() {
+    local id
+    id=$(docker ps -a -q -f "name=/$1\\." | sed -n 1p)
+    [ -n "$id" ] || return 1
+    say "note: this is the log of this node alone" >&2
+    docker logs --tail 200 "$id" 2>&1
+}
+
+declare_address() {
+    doing "waiting for $1 to be the primary"
+    as_operator declare "$1" --force --wait --timeout "$PRIMARY_SECONDS" || die "$1 is not the primary: $(me status)"
+    say "declared $1; write it into ${option[env_file]##*/} too, or a later deployment can revert it"
+}
+
+# A person's command, and not the job's: after the job had named another primary, the unchanged file would be
+# news, and so a consent. It goes by the cluster that runs, because in an emergency the file may be outdated.
+declare_primary() {
+    see_status || true
+    if [ -n "${seen[address.$1]:-}${seen[answers.$1]:-}" ] && [ -n "$(member_here)" ]; then
+        declare_address "${seen[address.$1]:-$1}"
+    elif [ -n "$reader" ] && add_swarm; then
+        decide declare
+    elif [ -n "$(member_here)" ]; then
+        declare_address "$1"
+    else
+        die "no member runs on this node; on one that does, type: hactl switchover $1"
+    fi
+}
+
+# `upgrade` is hactl upgrade in the container of a member on this node.
+# That container has the secret; and the agents go on if this command is interrupted.
+upgrade() {
+    local id terminal=()
+    local typed="hactl upgrade${*:+ $*}"
+    # A task that is replaced meanwhile would undo it.
+    [ $# -eq 0 ] || contains --undo "$@" || wait_updated database running earlier
+    id=$(member_here)
+    [ -n "$id" ] || die "no member runs on this node; on one that runs a database, type:" \
+        "docker exec -it \$(docker ps -qf name='/${STACK}_database\\.') $typed"
+    if [ -t 0 ] && [ -t 1 ]; then terminal=(-it); doing ''; else doing "waiting for $typed"; fi
+    docker exec "${terminal[@]}" "$id" hactl upgrade "$@" || exit
+    ! contains --finish "$@" ||
+        say "next, set HAWSER_DATABASE_IMAGE to the image with the new version alone: $(me deploy)"
+}

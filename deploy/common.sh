@@ -1,0 +1,67 @@
+# shellcheck shell=bash
+# Part of deploy/hawser: all that its parts share, and its messages.
+#
+# hadeploy (tools/hadeploy) decides, and these scripts act. It exports the variables of hawser.env here.
+# shellcheck disable=SC2034 # the other parts read these
+! declare -F die >/dev/null || return 0
+
+here=$(cd "${BASH_SOURCE[0]%/*}" && pwd)
+scratch=$(mktemp -d)
+facts=$scratch/facts # what hadeploy gets as parts
+mkdir "$facts"
+env -0 >"$scratch/environment"
+
+# tools/make-release adds the version to these.
+RELEASE_DATABASE_IMAGE=hawser-database
+RELEASE_PGPOOL_IMAGE=hawser-pgpool
+RELEASE_PGBOUNCER_IMAGE=hawser-pgbouncer
+
+# hadeploy gets these as variables. `lost` says why nothing can be asked of the Swarm.
+declare -A option=([env_file]=$here/hawser.env [resolve]=always [lost]='not asked' [program]=$0
+    [image_of_database]=$RELEASE_DATABASE_IMAGE [image_of_pgpool]=$RELEASE_PGPOOL_IMAGE
+    [image_of_pgbouncer]=$RELEASE_PGBOUNCER_IMAGE [image_of_haproxy]=haproxy:2.6)
+for key in env_py gateway witness wait print force replace new_cluster new_collations ssh_user from step undo \
+    restore_to cluster timeline backup backup_key s3_endpoint s3_region notify failover registry \
+    verb name options updates brings trusts_new_hosts has_release has_waited stage rotation_step cluster_id ca; do
+    option[$key]=''
+done
+[ ! -e "$here/../SHA256SUMS" ] || option[has_release]=1
+
+# What hadeploy has told: by variable its file and line; the variables of other programs, which are never exported
+# here; its findings in the agents' status; and those in Swarm's tasks.
+declare -A set_in=() extra=() seen=() swarm=()
+reader='' # the image that has hadeploy and hactl
+
+# A message; if it begins with the name of a variable from a file, with that file and line before it.
+with_line() {
+    local place=''
+    [[ ! $1 =~ ^[A-Z][A-Z0-9_]* ]] || place=${set_in[${BASH_REMATCH[0]}]:-}
+    echo "${place:+$place: }$1"
+}
+
+# All faults are reported, and then the program ends.
+n_faults=0
+fault() {
+    echo "hawser: $(with_line "$*")" >&2
+    n_faults=$((n_faults + 1))
+}
+end_if_faulty() { [ "$n_faults" -eq 0 ] || die "nothing was changed; correct this first"; }
+die() {
+    echo "hawser: $(with_line "$*")" >&2
+    exit 1
+}
+say() { echo "hawser: $*"; }
+warn() { say "note: $(with_line "$*")" >&2; }
+no_answer() { die "Docker does not say what runs in the stack $STACK; nothing was changed. Try again"; }
+
+# This program with a verb, as it is typed again.
+me() { echo "$0 $*${option[options]}"; }
+
+contains() {
+    local word wanted=$1
+    shift
+    for word in "$@"; do [ "$word" != "$wanted" ] || return 0; done
+    return 1
+}
+
+quietly() { "$@" >/dev/null; }

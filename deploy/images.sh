@@ -1,0 +1,91 @@
+# shellcheck shell=bash
+# Part of deploy/hawser: bringing images and these files to the nodes. Nothing else needs SSH.
+# shellcheck source=deploy/common.sh
+. "${BASH_SOURCE[0]%/*}/common.sh"
+
+declare -A tried_ssh=() # by node
+
+# A clone has no such files. hawser.env is there to be edited, so its checksum does not count.
+load_release() {
+    local kind file said
+    [ -n "${option[has_release]}" ] || return 0
+    doing "checking the release files"
+    (cd -P "$here/.." && grep -E '  (hawser-.*\.tar\.gz|deploy/(hawser|starting-settings|.*\.sh))$' SHA256SUMS |
+        sha256sum --check --quiet) >&2 ||
+        die "the release files are damaged, and nothing was changed; copy them again"
+    for kind in database pgbouncer pgpool; do
+        file=$here/../hawser-$kind.tar.gz
+        [ -e "$file" ] || continue
+        doing "loading ${file##*/}"
+        # An image that was saved from a node has the tag of its content.
+        { said=$(docker load --quiet <"$file") && docker tag "${said##* }" "${option[image_of_$kind]}"; } ||
+            die "Docker does not take ${file##*/}, and no task was stopped; copy the release files again"
+        say "loaded ${option[image_of_$kind]}"
+    done
+}
+
+tag_image() { docker tag "$1" "$2" && docker tag "$1" "$3"; }
+
+# Pushes the image $1 as $2. With $3, this manager does not keep that tag.
+push_image() {
+    doing "pushing $1"
+    { docker tag "$1" "$2" && docker push --quiet "$2"; } >/dev/null ||
+        die "the registry does not take the image $2. If it wants a login: docker login ${2%%/*}"
+    [ -z "${3:-}" ] || remove image "$2"
+}
+
+over_ssh() {
+    ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=10 \
+        ${option[trusts_new_hosts]:+-o StrictHostKeyChecking=accept-new} \
+        ${option[ssh_user]:+-l "${option[ssh_user]}"} -- "$@" 3>&- 7>&-
+}
+
+# $1: the node; $2: its address. It prints why it fails.
+try_ssh() {
+    local said status=0
+    said=$(over_ssh "$2" docker version 2>&1 >/dev/null </dev/null) || status=$?
+    said=${said//$'\r'/} said=${said##*$'\n'}
+    if [ "$status" -eq 255 ] || ! type ssh >/dev/null 2>&1; then
+        echo -n "SSH does not reach $1 ($said). Start its sshd, and type:" \
+            "ssh-copy-id ${option[ssh_user]:+${option[ssh_user]}@}$2; --ssh-user names another user. Or copy the" \
+            "files there yourself, the images for docker load"
+    elif [ "$status" -ne 0 ]; then
+        echo -n "the user of SSH cannot use Docker on $1 ($said); add it to the group docker, or give --ssh-user root"
+    fi
+    return "$status"
+}
+
+advise_ssh() {
+    local said
+    [ -n "${tried_ssh[$1]:-}" ] || said=$(try_ssh "$@") || warn "$said"
+    tried_ssh[$1]=1
+}
+
+# $1: the node; $2: its address; $3: the image's name; $4: its pin, under which the node may have it already.
+send_image() {
+    local sum='{{.RootFS.Layers}} {{.Created}} {{.Config.Env}} {{.Config.Entrypoint}} {{.Config.Cmd}}' there
+    there=$(over_ssh "$2" "docker tag ${4@Q} ${3@Q}; docker image inspect --format '$sum' ${3@Q}" 2>/dev/null </dev/null) ||
+        true
+    doing "sending $3 to $1"
+    {
+        { [ "$there" = "$(docker image inspect --format "$sum" "$3")" ] ||
+            docker save "$3" | over_ssh "$2" docker load --quiet >/dev/null; } &&
+            { [ "$3" = "$4" ] || over_ssh "$2" "docker tag ${3@Q} ${4@Q}" </dev/null; }
+    } || die "$1 did not take the image $3; correct that, and repeat this command"
+    say "$1 has $3"
+}
+
+# For the day on which this machine is lost. A hawser.env that differs there is kept under another name. The link
+# makes the manual's deploy/hawser work after a login there.
+send_files() {
+    local to=$STACK-deploy
+    doing "sending the files to $1"
+    {
+        tar -c -C "$here" --exclude ./hawser.env --exclude './backup-key*' . |
+            over_ssh "$2" "mkdir -p -m 700 $to && tar -x --no-same-owner --no-overwrite-dir -C $to &&
+                { [ -e deploy ] || [ -L deploy ] || ln -s $to deploy; }" &&
+            over_ssh "$2" "cd $to && cat >env.new && if cmp -s env.new hawser.env; then rm env.new;
+                else mv --backup=numbered env.new hawser.env; fi" <"$facts/env"
+    } || die "$1 did not take the files; correct that, and repeat this command"
+    say "$1 has this directory and its hawser.env in ~/$to"
+}

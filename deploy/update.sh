@@ -1,0 +1,55 @@
+# shellcheck shell=bash
+# Part of deploy/hawser: `update`, which brings a running stack to these files and their images
+# (docs/guide/maintenance.md). Each step finds what an interrupted run has done.
+# shellcheck source=deploy/common.sh
+. "${BASH_SOURCE[0]%/*}/common.sh"
+
+# $1: the path of a copy; $2: file or directory. An earlier copy may have been edited, and is kept.
+make_room() {
+    [ ! -e "$1" ] || mv --backup=numbered -T "$1" "$1.before"
+    if [ "$2" = directory ]; then mkdir -p "$1"; else mkdir -p "${1%/*}"; fi
+}
+
+# $1: the config; $2: the path; $3: its mode.
+fetch_config() {
+    install -m "$3" /dev/null "$2"
+    docker config inspect --format '{{json .Spec.Data}}' "$1" | tr -d '"' | base64 -d >"$2"
+}
+
+fetch_secret() {
+    install -m 600 /dev/null "$2"
+    print_secret "$1" >"$2"
+}
+
+# It may have secrets.
+write_deployed_file() {
+    begin_draft < <(printf %s "$1")
+    keep_draft 600
+}
+
+# $1: the variable; $2: its value in the file; $3: its new one.
+rename_image() {
+    cp --backup=numbered --preserve=mode "${option[env_file]}" "${option[env_file]}.before"
+    sed -i --follow-symlinks -E "s,($1\s*=\s*[\"']?)$2,\1$3,g" "${option[env_file]}"
+    read_files
+    [ "$(peek "$1")" = "$3" ] || die "$1=$2 is of another release; allowed here: $3"
+    say "$1 in ${option[env_file]} is $3 now"
+}
+
+update() {
+    option[updates]=1 option[wait]=1 option[trusts_new_hosts]=1
+    ask_swarm || need_manager
+    load_release
+    if [[ ! -e ${option[env_file]} || (-f ${option[env_file]} && -z $(own_lines)) ]]; then
+        read_files /dev/null
+        decide recover_file
+    elif is_example; then
+        die "${option[env_file]} has lines of yours beside the example's members; allowed: your whole file, or" \
+            "the example as it is shipped"
+    fi
+    read_files
+    decide push
+    decide distribute brings=images,unless_pulled
+    decide deploy
+    decide distribute brings=files
+}

@@ -1,0 +1,160 @@
+/*
+ * `app add`, `app password` and `save`: the verbs that work with the deployed stack's secrets.
+ */
+#include <string.h>
+
+#include "tools/hadeploy/deployment.h"
+
+#define SECRET_NAME_MAX 64 /* Docker's limit */
+
+static void
+prepare_as_deployed(struct deployment *d)
+{
+    d->keeps_images = true;
+    if (is("resolve", "always")) {
+        set_here("resolve", "changed");
+    }
+    prepare_deployment(d);
+}
+
+static bool
+is_file_deployed(const struct deployment *d)
+{
+    return same(stack_deployed_file(service_of(d, "database")), d->kept);
+}
+
+/* The stack is deployed again, and only Pgpool-II may restart for that. */
+static void
+refuse_other_changes(struct deployment *d)
+{
+    cluster_keep_restore(d);
+    check_gateways(d);
+    d->plan = plan_make(&d->swarm, stack_make(d));
+    if (d->swarm.tasks == NULL) {
+        survey_refuse();
+    }
+    if (!is_file_deployed(d) || !matches(d->plan.restarts, "^(pgpool)?$") ||
+        *d->plan.added != '\0') {
+        DIE("%s, or what it names, has changes that are not deployed; nothing was changed. First "
+            "type: %s",
+            get("env_file"),
+            me("deploy --wait"));
+    }
+    end_if_faulty();
+}
+
+/* On the stack's network, where a session is a session on one server. */
+static const char *
+port_for_applications(const char *gateway)
+{
+    if (same(gateway, "pgpool")) {
+        return get_or("PGPOOL_NETWORK_PORT", get_or_preset("PGPOOL_PORT"));
+    }
+    if (same(gateway, "haproxy")) {
+        return "5000"; /* HAPROXY_WRITE_PORT is only the published one */
+    }
+    return get_or_preset(is("PGBOUNCER_SESSION_PORT", "0") ? "PGBOUNCER_PORT"
+                                                           : "PGBOUNCER_SESSION_PORT");
+}
+
+void
+verb_add_app(struct deployment *d)
+{
+    prepare_as_deployed(d);
+    const int most = SECRET_NAME_MAX - (int)strlen(of_stack("password_"));
+    const char *gateway = items(d->gateways)[0];
+    const char *name = get("name");
+
+    if (!matches(name, "^[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$") || (int)strlen(name) > most) {
+        DIE("app add: the name is that of Docker secrets too; allowed: up to %d letters and "
+            "digits, with _, . or - between them",
+            most);
+    }
+    if (names_contain("pg_* public none", name)) {
+        DIE("app add %s: PostgreSQL reserves that name", name);
+    }
+    if (!stack_runs(d)) {
+        DIE("the stack %s does not run; first type: %s", get("STACK"), me("deploy --wait"));
+    }
+    if (same(gateway, "pgpool")) {
+        refuse_other_changes(d);
+    }
+    STEP("need_session");
+    if (!names_contain(applications(d), name)) {
+        STEP("create_app_secrets", name, gateway, port_for_applications(gateway));
+    }
+    STEP("create_role_and_database", name);
+    if (same(gateway, "pgpool")) {
+        STEP("decide", "admit_apps");
+    }
+    TELL("say the role %s owns the database %s, and has its password in the secret %s%s",
+         name,
+         name,
+         of_stack("password_"),
+         name);
+    if (is_set("HA_BACKUP")) {
+        TELL("say to keep that secret outside the cluster too: %s", me("save FILE"));
+    }
+    STEP("print_app", name, gateway, port_for_applications(gateway));
+}
+
+/* Without the job, which could move the primary. */
+void
+verb_admit_apps(struct deployment *d)
+{
+    prepare_as_deployed(d);
+    refuse_other_changes(d);
+    deploy_stage(d);
+    records_forget();
+    STEP("quietly", "deploy_stage", "all");
+    STEP("wait_updated", "pgpool", "running");
+}
+
+void
+verb_app_password(struct deployment *d)
+{
+    prepare_as_deployed(d);
+    const char *secret = of_stack(format("password_%s", get("name")));
+
+    if (!names_contain(applications(d), get("name")) || !has_secret(d, secret)) {
+        DIE("app password: no such application; allowed: %s",
+            *applications(d) != '\0' ? applications(d) : "none");
+    }
+    STEP("print_password", secret);
+}
+
+void
+verb_save(struct deployment *d)
+{
+    const char *secrets = "";
+
+    prepare_as_deployed(d);
+    if (!stack_runs(d)) {
+        DIE("the stack %s does not run", get("STACK"));
+    }
+    if (!is_file_deployed(d)) {
+        TELL("warn %s has changes that are not deployed, and is saved with them", get("env_file"));
+    }
+    if (!is_set("HA_BACKUP")) {
+        TELL("warn HA_BACKUP is not set, so the data are in no repository");
+    }
+    if (*status_cluster(d->status) == '\0') {
+        DIE("no cluster answers, so its settings cannot be saved: %s", me("status"));
+    }
+    EACH(secret, below(service_of(d, "database"), "Spec.TaskTemplate.ContainerSpec.Secrets"))
+    {
+        secrets = with(secrets, " ", fact(secret, "SecretName"));
+    }
+    for (char **role = items(applications(d)); *role != NULL; role++) {
+        const char *url = of_stack(format("url_%s", *role));
+
+        secrets = with(has_secret(d, url) ? with(secrets, " ", url) : secrets,
+                       " ",
+                       of_stack(format("password_%s", *role)));
+    }
+    STEP("write_saved_file",
+         get("name"),
+         status_cluster(d->status),
+         listed("PRIMARY_IP REPLICAS_IP"),
+         secrets);
+}

@@ -1,0 +1,290 @@
+/*
+ * What is in the Swarm already: a stack that other files may have made, ports, and networks. What
+ * these files do not know is never removed.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/system/address.h"
+#include "base/text.h"
+#include "tools/hadeploy/deployment.h"
+
+void
+refuse_newer_stack(const struct deployment *d)
+{
+    EACH(service, d->swarm.services)
+    {
+        const char *level = fact(below(service, "Spec.Labels"), "hawser.stack");
+
+        if (matches(level, "^[0-9]+$") && strtol(level, NULL, 10) > STACK_LEVEL) {
+            DIE("%s was deployed by a newer deploy/hawser (stack level %s, this one knows %d); "
+                "nothing was changed. Use the deploy directory of the release that runs there",
+                picture_text(service, "Spec.Name"),
+                level,
+                STACK_LEVEL);
+        }
+    }
+}
+
+long
+level_of(const struct deployment *d, const char *service)
+{
+    return strtol(label_of(d, service, "hawser.stack"), NULL, 10);
+}
+
+/* Before services had the label, all but HAProxy's had a variable of Hawser's. */
+bool
+is_ours(const struct deployment *d, const char *service)
+{
+    json_t *variables =
+        variables_of(service_of(d, same(service, "haproxy") ? "database" : service));
+    const json_t *value;
+    const char *name;
+
+    json_object_foreach(variables, name, value)
+    {
+        if (text_begins(name, "HA_")) {
+            return true;
+        }
+    }
+    return level_of(d, service) > 0;
+}
+
+/* Such a service may be somebody's database, and its successor would be empty. */
+static void
+refuse_foreign_services(const struct deployment *d)
+{
+    const char *wanted = format("database declare %s %s %s",
+                                d->has_witness ? "witness" : "",
+                                d->gateways,
+                                is("gateway", "haproxy") ? "pgpool" : "");
+    const char *foreign = "";
+
+    for (char **name = items(wanted); *name != NULL; name++) {
+        if (service_of(d, *name) != NULL && !is_ours(d, *name)) {
+            foreign = with(foreign, " ", of_stack(*name));
+        }
+    }
+    if (*foreign != '\0' && !is_set("replace")) {
+        DIE("STACK=%s: these services are not Hawser's: %s; nothing was changed. Choose another "
+            "STACK, or save their data and add --replace (docs/install/migrating.md)",
+            get("STACK"),
+            foreign);
+    }
+    if (*foreign != '\0') {
+        TELL("say note: a deployment replaces %s", foreign);
+    }
+}
+
+/* Data that are in another volume would be gone for the new tasks. */
+static void
+check_volume(const struct deployment *d)
+{
+    EACH(m, below(service_of(d, "database"), "Spec.TaskTemplate.ContainerSpec.Mounts"))
+    {
+        const char *used = fact(m, "Source");
+
+        if (!same(fact(m, "Type"), "volume") ||
+            !text_begins(fact(m, "Target"), "/var/lib/postgresql")) {
+            continue;
+        }
+        if (*used != '\0' && !same(used, volume_name())) {
+            TELL("fault the stack %s keeps its data in the volume %s, these files in %s: the "
+                 "databases would start empty. Set HAWSER_VOLUME=%s, or deploy with another STACK",
+                 get("STACK"),
+                 used,
+                 volume_name(),
+                 used);
+        }
+        return;
+    }
+}
+
+static void
+tell_unknown_variables(const struct deployment *d, const json_t *service, const json_t *in_files)
+{
+    json_t *variables = variables_of(service);
+    const char *gone = "";
+    const json_t *value;
+    const char *name;
+
+    json_object_foreach(variables, name, value)
+    {
+        if (row_of(name) == NULL && json_object_get(d->extras, name) == NULL &&
+            json_object_get(below(in_files, "environment"), name) == NULL) {
+            gone = with(gone, " ", name);
+        }
+    }
+    if (*gone != '\0') {
+        TELL("say note: %s has settings that these files do not know, and a deployment ends them: "
+             "%s",
+             picture_text(service, "Spec.Name"),
+             gone);
+    }
+}
+
+void
+check_stack_there(const struct deployment *d)
+{
+    const char *older = "";
+    json_t *files = NULL;
+
+    for (const struct part *p = parts(); p->name != NULL; p++) {
+        files = matches(p->name, "^[a-z-]*\\.yml$") ? compose_add(files, p->text) : files;
+    }
+    refuse_foreign_services(d);
+    secrets_check_running(d);
+    if (is_ours(d, "database")) {
+        check_volume(d);
+    }
+    EACH(service, d->swarm.services)
+    {
+        const char *whole = picture_text(service, "Spec.Name");
+        const char *name = whole + (text_begins(whole, of_stack("")) ? strlen(of_stack("")) : 0);
+        const json_t *in_files = json_object_get(below(files, "services"), name);
+
+        if (in_files == NULL) {
+            TELL("say note: %s is not known to these files and stays as it is", whole);
+        } else if (is_ours(d, name)) {
+            older = level_of(d, name) == STACK_LEVEL ? older : with(older, " ", whole);
+            tell_unknown_variables(d, service, in_files);
+        }
+    }
+    if (*older != '\0') {
+        TELL("say note: an older deploy/hawser deployed %s; a deployment updates them", older);
+    }
+}
+
+/* ---- the gateways ---- */
+
+static const char *
+published_ports(const struct deployment *d)
+{
+    const char *lines = "";
+
+    EACH(service, d->all_services)
+    {
+        const json_t *constraints = below(service, "Spec.TaskTemplate.Placement.Constraints");
+
+        EACH(port, below(service, "Endpoint.Ports"))
+        {
+            lines = format("%s\n%s %lld %s %s",
+                           lines,
+                           picture_text(service, "Spec.Name"),
+                           (long long)picture_int(port, "PublishedPort"),
+                           fact(port, "Protocol"),
+                           fact(port, "PublishMode"));
+            for (size_t i = 0; i < json_array_size(constraints); i++) {
+                lines = format("%s %s", lines, text_at(constraints, i));
+            }
+        }
+    }
+    return lines;
+}
+
+/* Whether the nodes have the ports, and the servers the connections. */
+static void
+check_room(struct deployment *d)
+{
+    const json_t *pgpool = service_of(d, "pgpool");
+    const json_t *replicated = below(pgpool, "Spec.Mode.Replicated");
+    const json_t *had = variables_of(pgpool);
+    const size_t n = names_contain(d->gateways, "pgpool") ? d->n_pgpools : 0;
+
+    set_here("ports", published_ports(d));
+    set_here("n_pgpools", format("%zu", n));
+    set_here("had_pgpools",
+             format("%zu",
+                    pgpool != NULL && replicated == NULL
+                        ? n
+                        : (size_t)picture_int(replicated, "Replicas")));
+    set_here("had_read_port", fact(had, "PGPOOL_READ_PORT"));
+    set_here("had_read_sessions", fact(had, "PGPOOL_READ_SESSIONS"));
+    set_here("had_children", fact(had, "PGPOOL_NUM_INIT_CHILDREN"));
+    d->new_ports = check_others_ports();
+    check_connections(part("configs/postgresql.conf")->text);
+}
+
+void
+check_gateways(struct deployment *d)
+{
+    const char *n_pgbouncers = get_or("PGBOUNCER_REPLICAS", "2");
+
+    check_room(d);
+    for (char **name = items(listed("HAWSER_NETWORKS")); *name != NULL; name++) {
+        if (swarm_find(d->swarm.networks, "Name", *name) == NULL &&
+            swarm_find(d->swarm.networks, "Id", *name) == NULL) {
+            TELL("fault HAWSER_NETWORKS: %s: no network of this Swarm; allowed: those of docker "
+                 "network ls -f scope=swarm",
+                 *name);
+        }
+    }
+    for (char **name = items(is("gateway", "haproxy") ? "pgbouncer" : "pgpool pgbouncer");
+         *name != NULL;
+         name++) {
+        if (service_of(d, *name) != NULL && !names_contain(d->gateways, *name)) {
+            TELL("say note: %s keeps running and is not updated; when its clients have moved: "
+                 "docker service rm %s",
+                 of_stack(*name),
+                 of_stack(*name));
+        }
+    }
+    if (names_contain(d->gateways, "pgbouncer") && is("PGBOUNCER_PUBLISH_MODE", "host") &&
+        strtoul(n_pgbouncers, NULL, 10) >= json_array_size(d->swarm.nodes)) {
+        TELL("fault PGBOUNCER_REPLICAS=%s: with PGBOUNCER_PUBLISH_MODE=host an update needs a node "
+             "whose ports are free; allowed: fewer than the Swarm has nodes",
+             n_pgbouncers);
+    }
+}
+
+/* ---- networks: Swarm takes them from 10.0.0.0/8, as many clouds do ---- */
+
+bool
+subnet_has_member(const char *subnet)
+{
+    for (char **address = items(listed(MEMBERS)); *address != NULL; address++) {
+        if (matches(subnet, "^[0-9.]+/[0-9]+$") && address_is_within(*address, subnet)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A stack that runs gets a note, because this deployment may be the answer to something else. */
+static void
+check_network(const struct deployment *d, const char *name, const char *cure)
+{
+    EACH(range, below(swarm_find(d->swarm.networks, "Name", name), "IPAM.Config"))
+    {
+        if (subnet_has_member(fact(range, "Subnet"))) {
+            TELL("%s the Swarm's network %s has the subnet %s, which overlaps with the machines' "
+                 "addresses, so its tasks reach no member. The cure: %s",
+                 stack_runs(d) ? "warn" : "fault",
+                 name,
+                 fact(range, "Subnet"),
+                 cure);
+        }
+    }
+}
+
+void
+check_networks(const struct deployment *d)
+{
+    const char *own = of_stack("default");
+
+    check_network(
+        d,
+        own,
+        format("docker stack rm %s; docker network rm %s; and deploy again", get("STACK"), own));
+    if ((!is("gateway", "pgbouncer") && !is("PGPOOL_PUBLISH_MODE", "host")) ||
+        (names_contain(d->gateways, "pgbouncer") && !is("PGBOUNCER_PUBLISH_MODE", "host"))) {
+        check_network(d,
+                      "ingress",
+                      "docker network rm ingress; then, with a subnet that you do not use: docker "
+                      "network create --driver overlay --ingress --subnet 10.255.0.0/24 ingress");
+    }
+    for (char **name = items(listed("HAWSER_NETWORKS")); *name != NULL; name++) {
+        check_network(
+            d, *name, "remove it, and create it again with a --subnet that you do not use");
+    }
+}

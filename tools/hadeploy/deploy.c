@@ -1,0 +1,366 @@
+/*
+ * The verbs `check` and `deploy`: the order of the checks, and the steps.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/hadeploy/deployment.h"
+
+/* A node that boots later than this runs the job too, and must not agree to a loss. */
+#define CONSENT_SECONDS 1200
+
+static const char *
+sentences(json_t *by_key, const char *separator)
+{
+    const char *all = "";
+    const json_t *value;
+    const char *key;
+
+    json_object_foreach(by_key, key, value)
+    {
+        all = format("%s%s%s", all, *all != '\0' ? separator : "", key);
+    }
+    return all;
+}
+
+static void
+tell_plan(const struct deployment *d)
+{
+    const struct plan *p = &d->plan;
+
+    if (*p->restarts == '\0' && *p->stays == '\0') {
+        return;
+    }
+    if (json_object_size(p->changes) > 0) {
+        TELL("complain hawser: the deployment changes\n  %s", sentences(p->changes, "\n  "));
+    }
+    if (*p->restarts != '\0') {
+        TELL("complain hawser: these restart, one task at a time: %s", p->restarts);
+    } else if (!d->needs_restart) {
+        TELL("complain hawser: no task restarts");
+    }
+    if (*p->added != '\0') {
+        TELL("complain hawser: these are added: %s", p->added);
+    }
+    for (char **line = lines_of(sentences(p->weakenings, "\n")); *line != NULL; line++) {
+        TELL("warn the deployment %s", *line);
+    }
+}
+
+static void
+refuse_unless_forced(const char *danger, const char *remedy)
+{
+    if (is_set("force")) {
+        TELL("warn %s", danger);
+    } else {
+        TELL("fault %s. %s; deploy --force goes on all the same", danger, remedy);
+    }
+}
+
+static void
+judge_plan(const struct deployment *d)
+{
+    const bool stops_members =
+        names_contain(d->plan.restarts, "database") || names_contain(d->plan.restarts, "witness");
+
+    if (d->swarm.tasks == NULL) {
+        refuse_unless_forced(format("Swarm does not describe the stack %s, so a deployment may "
+                                    "stop the writes or weaken the policy",
+                                    get("STACK")),
+                             "Try again");
+    } else if (*d->plan.danger != '\0') {
+        refuse_unless_forced(d->plan.danger, "Bring that member back, or remove it");
+    } else if (stops_members && *picture_text(d->status, "cluster_id") == '\0') {
+        /* This is no refusal, because the deployment may be what brings the cluster back. */
+        TELL("warn no agent answers, so the members restart even if that stops the writes");
+    } else if (stops_members && is_set("expelled") &&
+               json_array_size(below(d->status, "members")) < 3) {
+        TELL("warn fewer than three members are left, so writes wait during each restart");
+    }
+}
+
+/* An earlier command's update ends first, and then all is decided anew. */
+static void
+await_earlier_update(const struct deployment *d)
+{
+    if ((*d->plan.awaits == '\0' && *d->plan.awaits_rollback == '\0') || is_set("force") ||
+        is_set("has_waited") || is("verb", "check")) {
+        return;
+    }
+    await_answers();
+    records_forget();
+    for (char **name = items(d->plan.awaits); *name != NULL; name++) {
+        STEP("wait_updated", *name, "replaced");
+    }
+    for (char **name = items(d->plan.awaits_rollback); *name != NULL; name++) {
+        STEP("wait_gone_back", *name);
+    }
+    STEP("decide_after_waiting", get("verb"));
+    records_end();
+}
+
+/* Docker's own reader knows more mistakes in edited stack files. */
+static void
+check_stack_file(const struct deployment *d)
+{
+    const struct outcome answer = ask("stack", WORDS("print_stack", stack_text(d, "all")));
+
+    if (answer.status > 0) {
+        TELL("fault Docker refuses the stack: %s", answer.complaint);
+    }
+}
+
+void
+deploy_check(struct deployment *d)
+{
+    const char *weakenings;
+
+    check_stack_there(d);
+    check_gateways(d);
+    check_networks(d);
+    additions_check_roles(d);
+    secrets_check(d);
+    end_if_faulty();
+    trials_of_variables(d);
+    d->plan = plan_make(&d->swarm, stack_make(d));
+    end_if_faulty();
+    await_earlier_update(d);
+    versions_check(d);
+    tell_plan(d);
+    judge_plan(d);
+    end_if_faulty();
+    probes_check_nodes(d);
+    trials_in_tasks(d);
+    check_stack_file(d);
+    await_answers();
+    end_if_faulty();
+    cluster_judge(d);
+    for (char **line = lines_of(d->loss); *line != NULL; line++) {
+        TELL("note %s", *line);
+    }
+    weakenings = sentences(d->plan.weakenings, "; ");
+    if (is("verb", "check")) {
+        return;
+    }
+    if ((*d->loss != '\0' || *weakenings != '\0') && !is_set("force")) {
+        STEP("confirm", *d->loss != '\0' ? "change the members" : "deploy");
+    }
+    /* Before any task is replaced, so that a webhook or a hook hears of its own end. */
+    if (*weakenings != '\0' && *picture_text(d->status, "cluster_id") != '\0') {
+        STEP("record_weakening", format("a deployment %s", weakenings));
+    }
+}
+
+void
+verb_check_stack(struct deployment *d)
+{
+    prepare_deployment(d);
+    cluster_plan_primary(d);
+    d->has_job = true;
+    deploy_check(d);
+    versions_name_left_behind(d);
+    if (is_set("print")) {
+        STEP("show_stack", stack_text(d, "all"));
+    }
+    TELL("say everything is valid, and nothing was changed; the file has primary %s, replicas "
+         "%s,%s failover %s",
+         get("PRIMARY_IP"),
+         get_or("REPLICAS_IP", "none"),
+         is_set("READER_IPS") ? format(" readers %s,", get("READER_IPS")) : "",
+         get_or_preset("HA_FAILOVER"));
+}
+
+/* ---- the steps ---- */
+
+void
+deploy_stage(const struct deployment *d)
+{
+    if (!is_set("stage")) {
+        return;
+    }
+    records_forget();
+    set_here("HACTL_CONSENT_UNTIL",
+             format("%lld", strtoll(get("now"), NULL, 10) + CONSENT_SECONDS));
+    const char *text = stack_text(d, get("stage"));
+
+    EACH(words, d->to_create)
+    {
+        if (json_object_get(same(text_at(words, 1), "config") ? d->configs : d->secrets,
+                            text_at(words, 2)) == NULL) {
+            step(words);
+        }
+    }
+    if (is("gateway", "haproxy") && is("stage", "all")) {
+        stack_create_haproxy_configs();
+    }
+    STEP("hand_to_swarm", get("resolve"), text);
+    if (d->has_job && !job_is_in_file(d) && is("stage", "all")) {
+        job_deploy_apart(d);
+    }
+    records_end();
+}
+
+/* The databases, then the witness: two votes must not be away at once. */
+const char *
+deploy_agents(const struct deployment *d)
+{
+    return d->has_witness ? "database witness" : "database";
+}
+
+void
+deploy_all(const struct deployment *d)
+{
+    if (is("gateway", "haproxy")) {
+        STEP("fetch_ca", deploy_agents(d), service_of(d, "database") != NULL ? "running" : "new");
+    }
+    STEP("deploy_stage", "all");
+}
+
+/* A task that has waited on a node which becomes a member must start anew, to get the lists. */
+static void
+replace_waiting_tasks(const struct deployment *d, const char *service)
+{
+    EACH(task, d->swarm.tasks)
+    {
+        const json_t *node = swarm_find(d->swarm.nodes, "ID", picture_text(task, "NodeID"));
+
+        if (same(picture_text(task, "ServiceID"), picture_text(service_of(d, service), "ID")) &&
+            same(picture_text(task, "DesiredState"), "running") &&
+            names_contain(listed(MEMBERS), node_address(node)) &&
+            !names_contain(listed_in_stack(d, MEMBERS), node_address(node))) {
+            STEP("replace_task",
+                 service,
+                 picture_text(node, "ID"),
+                 fact(below(node, "Spec.Labels"), service));
+        }
+    }
+}
+
+static void
+bring_members_in(const struct deployment *d)
+{
+    if (d->needs_restart) {
+        TELL("say note: no cluster of level 6 answers, so the tasks restart one by one to get the "
+             "new members");
+        for (char **name = items("database witness pgpool pgbouncer"); *name != NULL; name++) {
+            if (service_of(d, *name) != NULL) {
+                STEP("change_service", "update", "--force", of_stack(*name));
+            }
+        }
+    } else {
+        replace_waiting_tasks(d, "database");
+        replace_waiting_tasks(d, "witness");
+    }
+    /* It is not begun here: each rotation restarts all tasks, and clients need the new values. */
+    if (*cluster_leaving(d) != '\0') {
+        TELL("note %s had the cluster's secrets. Unless you wipe what is removed, rotate them "
+             "afterwards: '%s', and likewise %s",
+             cluster_leaving(d),
+             me("rotate cluster"),
+             secrets_purposes("cluster"));
+    }
+}
+
+static void
+wait_for_primary(const struct deployment *d)
+{
+    STEP("wait_for_primary",
+         d->takes_any_primary ? "any" : "declared",
+         d->has_job ? "job" : "",
+         d->has_other_members ? "changing" : "");
+}
+
+static void
+wait_for_all(const struct deployment *d)
+{
+    if (d->has_job) {
+        STEP("wait_declared");
+    }
+    for (char **name = items(format("%s %s", deploy_agents(d), d->gateways)); *name != NULL;
+         name++) {
+        if (service_of(d, *name) != NULL) {
+            STEP("wait_updated", *name, "replaced");
+        }
+    }
+    if (d->has_other_members) {
+        STEP("wait_for_members");
+    }
+    STEP("wait_for_tasks");
+    if (service_of(d, "database") == NULL) {
+        STEP("wait_for_gateways", d->gateways);
+        if (names_contain(d->gateways, "pgpool") && !same(get_or("PGPOOL_READ_PORT", "0"), "0")) {
+            TELL("say Pgpool-II leads to the primary on port %s, and to the standbys on port %s",
+                 get_or_preset("PGPOOL_PORT"),
+                 get("PGPOOL_READ_PORT"));
+        }
+    }
+    wait_for_primary(d); /* one that restarts may hand over */
+}
+
+/* A name that has moved no longer leads to the former image. */
+static void
+tell_way_back(const struct deployment *d)
+{
+    const char *variables = "";
+
+    for (const struct image *image = d->images; image < d->images + d->n_images; image++) {
+        const char *former =
+            picture_text(service_of(d, image->kind), "Spec.TaskTemplate.ContainerSpec.Image");
+
+        if (same(image->had.reference, image->name) && strchr(former, '@') == NULL) {
+            former = picture_text(container_of(d, image->kind), "Image");
+        }
+        if (*former != '\0' && names_contain(d->plan.new_images, image->kind)) {
+            variables = format("%s%s=%s ", variables, image->variable, former);
+        }
+    }
+    if (*variables != '\0') {
+        TELL("complain hawser: the way back: %s%s%s",
+             variables,
+             me("deploy --wait"),
+             is("gateway", "haproxy") ? " --gateway haproxy" : "");
+    }
+}
+
+void
+verb_deploy(struct deployment *d)
+{
+    prepare_deployment(d);
+    cluster_plan_primary(d);
+    /* When the script has learned the ID, only labels change. */
+    d->has_job = !needs_certificate() && job_has_news(d) && !is_set("cluster_id");
+    deploy_check(d);
+    deploy_stage(d);
+    tell_way_back(d);
+    if (names_contain(d->plan.restarts, "database") && is_set("head") && !is_set("force")) {
+        STEP("wait_for_replay");
+    }
+    if (!stack_runs(d) && swarm_find(d->swarm.networks, "Name", of_stack("default")) == NULL) {
+        STEP("make_network");
+    }
+    STEP("keep_cluster", d->cluster_id, record_of(d, "cluster"));
+    /* Gateways and job prove themselves with secrets that the agents of level 1 do not know. */
+    if (service_of(d, "pgpool") != NULL && level_of(d, "pgpool") < 2) {
+        TELL("say the agents are updated first, then the gateways");
+        STEP("deploy_in_turn", deploy_agents(d));
+    }
+    deploy_all(d);
+    if (d->has_other_members) {
+        bring_members_in(d);
+    }
+    if (needs_certificate()) {
+        STEP("declare_from_member");
+    }
+    if (d->restores && !is_set("wait")) {
+        return;
+    }
+    wait_for_primary(d);
+    if (is_set("wait")) {
+        wait_for_all(d);
+    }
+    STEP("tell_cluster");
+    if (is_set("wait") && json_object_get(d->configs, of_stack("unproven")) != NULL) {
+        STEP("prove_first_deployment", format("%zu", count(listed(VOTERS))));
+    }
+    versions_name_left_behind(d);
+}

@@ -1,0 +1,114 @@
+/*
+ * A hawser.env for new release files, from what the Swarm runs. The label has the variables but for
+ * those that may be secrets, and the services have these, and the files that the variables name.
+ */
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/text.h"
+#include "tools/hadeploy/deployment.h"
+
+#define FOLDER "deployed"
+
+/* The databases' service of the stack that STACK names, or of the only one. */
+static const json_t *
+find_database(const struct deployment *d)
+{
+    const json_t *found = NULL;
+    const char *stacks = "";
+
+    EACH(service, d->all_services)
+    {
+        const char *stack = fact(below(service, "Spec.Labels"), "com.docker.stack.namespace");
+
+        if (*stack_deployed_file(service) != '\0' && same(get_or("STACK", stack), stack)) {
+            stacks = with(stacks, ", ", stack);
+            found = service;
+        }
+    }
+    if (found == NULL) {
+        DIE("the Swarm has kept no variables of such a stack, which it does from 0.4.0 on; copy "
+            "your hawser.env to %s",
+            get("env_file"));
+    }
+    if (count(stacks) > 1) {
+        DIE("the Swarm runs several stacks: %s. Put STACK=NAME before this command", stacks);
+    }
+    set("STACK", stacks);
+    return found;
+}
+
+static const json_t *
+service_named(const struct deployment *d, const char *name)
+{
+    return swarm_find(d->all_services, "Spec.Name", of_stack(name));
+}
+
+static const char *
+line_from_services(const struct deployment *d, const char *name)
+{
+    for (char **service = items("database pgpool pgbouncer"); *service != NULL; service++) {
+        const json_t *variables = variables_of(service_named(d, *service));
+        const char *line = line_for_file(name, fact(variables, name));
+
+        if (json_object_get(variables, name) != NULL && line != NULL) {
+            return line;
+        }
+    }
+    DIE("the Swarm has not kept the value of %s; copy your hawser.env to %s",
+        name,
+        get("env_file"));
+}
+
+/* What runs is taken, because a file of that name on this manager may be another one. */
+static const char *
+line_for_copy(const struct deployment *d, const struct owners_file *f)
+{
+    const char *path = format(FOLDER "/%s/%s", get("STACK"), f->variable);
+    const json_t *secrets =
+        below(service_named(d, "pgpool"), "Spec.TaskTemplate.ContainerSpec.Secrets");
+    const json_t *users = swarm_find(secrets, "File.Name", f->target);
+
+    STEP("make_room", path_beside_file(path), f->kind == OWNERS_SCRIPTS ? "directory" : "file");
+    if (users != NULL) {
+        STEP("fetch_secret", fact(users, "SecretName"), path_beside_file(path));
+    }
+    EACH(config, below(service_named(d, "database"), "Spec.TaskTemplate.ContainerSpec.Configs"))
+    {
+        const char *target = picture_text(config, "File.Name");
+
+        if (text_begins(target, f->target) && matches(target + strlen(f->target), "^(/[^/]+)?$")) {
+            STEP("fetch_config",
+                 fact(config, "ConfigName"),
+                 format("%s%s", path_beside_file(path), target + strlen(f->target)),
+                 (picture_int(config, "File.Mode") & S_IXUSR) != 0 ? "700" : "600");
+        }
+    }
+    TELL("say %s is now %s, a copy of what is deployed", f->variable, path_beside_file(path));
+    return line_for_file(f->variable, path);
+}
+
+void
+verb_recover_file(struct deployment *d)
+{
+    const char *text = "";
+
+    survey_ask(d);
+    await_answers();
+    survey_demand(d);
+    for (char **line = lines_of(stack_deployed_file(find_database(d))); *line != NULL; line++) {
+        const char *start = *line + strspn(*line, "# ");
+        const char *name = format("%.*s", (int)strcspn(start, "= "), start);
+        const struct owners_file *f = OWNERS_FILES;
+
+        while (f->variable != NULL && !same(f->variable, name)) {
+            f++;
+        }
+        text = format("%s%s\n",
+                      text,
+                      f->variable != NULL ? line_for_copy(d, f)
+                      : **line == '#'     ? line_from_services(d, name)
+                                          : *line);
+    }
+    STEP("write_deployed_file", text);
+}

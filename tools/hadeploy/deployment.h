@@ -1,0 +1,277 @@
+/*
+ * deployment.h - what one command of deploy/hawser knows and has decided.
+ *
+ * The options of the command are variables in small letters; deploy/common.sh has their list.
+ */
+#ifndef HA_HADEPLOY_DEPLOYMENT_H
+#define HA_HADEPLOY_DEPLOYMENT_H
+
+#include "base/names.h"
+#include "tools/hactl/common/picture.h"
+#include "tools/hadeploy/records.h"
+
+/*
+ * It stands for what the stack's files name: services, volumes, secrets, labels. Each service has
+ * it in the label hawser.stack; it is raised when a name gets another meaning.
+ */
+#define STACK_LEVEL 2
+
+#define IMAGES_MAX 3
+#define SECRETS 8
+
+struct image {
+    const char *kind;      /* its service */
+    const char *variable;  /* that names it */
+    const char *name;      /* as the owner writes it */
+    const json_t *local;   /* what has that name on this manager, or NULL */
+    const char *content;   /* a sum; "" = unknown */
+    const char *built;     /* a time */
+    const char *reference; /* that the stack gets */
+    const char *here;      /* by which this manager can run it, or NULL */
+    bool is_of_registry;   /* Swarm knows it by its digest */
+    bool is_kept;          /* the service goes on with the image that it has */
+    struct {
+        const char *name; /* "" without a service */
+        const char *reference;
+        const char *content;
+        const char *built;
+        const json_t *local;
+    } had;
+};
+
+struct docker_secret {
+    const char *purpose;
+    const char *file;     /* in /run/secrets */
+    const char *variable; /* with the Docker secret's name */
+    const char *of_agent; /* the variable of the agent */
+    const char *first;    /* the name in hawser.env */
+    const char *used;     /* by the databases now; "" = none */
+    const char *other;    /* their second generation; "" = none */
+};
+
+struct deployment {
+    /* The survey. */
+    struct swarm swarm;
+    json_t *all_services;
+    json_t *containers; /* of the stack, on this node */
+    json_t *secrets;    /* by name, with the labels hawser.app.of and hawser.app */
+    json_t *configs;    /* by name, with the label hawser.cluster or hawser.rotation */
+    json_t *engine;     /* the node's ID and name, the Swarm's ID, and more */
+    json_t *running;    /* the databases' variables, as their next task would get them */
+    json_t *status;     /* of hactl; NULL if no agent has answered */
+    int health;         /* the exit status of that */
+
+    /* From the files. */
+    const char *kept;  /* the variables without secrets */
+    json_t *extras;    /* variables of other programs */
+    json_t *additions; /* a compose file with the owner's configs and secrets */
+    json_t *for_check; /* options of `docker run` that stand for these */
+    json_t *to_create; /* steps that make those which the Swarm lacks */
+    struct docker_secret secret[SECRETS];
+    struct image images[IMAGES_MAX];
+    size_t n_images;
+    bool pcp_is_superuser;
+
+    /* The decisions. */
+    const char *gateways; /* their services */
+    size_t n_pgpools;     /* or HAProxies */
+    const char *new_ports;
+    const char *cluster_id; /* "" lets the tasks found a cluster */
+    const char *only_joins;
+    const char *loss; /* with the new list of members, in lines */
+    bool has_witness;
+    bool has_other_members;
+    bool needs_restart;
+    bool restores;
+    bool keeps_images;
+    bool takes_any_primary;
+    bool has_job;
+    struct plan plan;
+};
+
+/* ---- survey.c ---- */
+
+void survey_ask(struct deployment *d);
+/* Refuses a survey that is incomplete. */
+void survey_demand(const struct deployment *d);
+void survey_ask_agents(struct deployment *d);
+_Noreturn void survey_refuse(void);
+const json_t *service_of(const struct deployment *d, const char *name);
+const char *label_of(const struct deployment *d, const char *service, const char *label);
+json_t *variables_of(const json_t *service);
+const json_t *container_of(const struct deployment *d, const char *service);
+bool stack_runs(const struct deployment *d);
+bool has_secret(const struct deployment *d, const char *name);
+/* The value that a config of the stack keeps in its label, or "". */
+const char *record_of(const struct deployment *d, const char *config);
+const char *node_address(const json_t *node);
+const char *node_name_of(const json_t *node);
+bool node_is_ready(const json_t *node);
+bool node_has_label(const json_t *node, const char *name, const char *value);
+/* Of a size such as 4GB or 512MB. */
+long long bytes_of(const char *size);
+/* The least memory that a database gets, in bytes. */
+long long least_memory(const struct deployment *d);
+/* The addresses in these variables of the file, and of the running stack. */
+#define DATABASES "PRIMARY_IP REPLICAS_IP READER_IPS"
+#define VOTERS "PRIMARY_IP REPLICAS_IP WITNESS_IPS"
+#define MEMBERS DATABASES " WITNESS_IPS"
+const char *listed(const char *variables);
+const char *listed_in_stack(const struct deployment *d, const char *variables);
+const char *volume_name(void);
+
+/* ---- tree.c: building a compose file ---- */
+
+/* The mapping or list at a path such as "deploy.labels"; it is made if it is missing. */
+json_t *mapping_at(json_t *tree, const char *path);
+json_t *list_at(json_t *tree, const char *key);
+json_t *service_in(json_t *stack, const char *name);
+/* Gives the service a "secret" or "config" of the Swarm, for root alone. Returns the entry. */
+json_t *
+mount(json_t *stack, const char *service, const char *kind, const char *name, const char *target);
+void set_mode(json_t *entry, int mode);
+
+/* ---- secrets.c ---- */
+
+void secrets_take_names(struct deployment *d);
+void secrets_find_generations(struct deployment *d);
+long secrets_newest_generation(const struct deployment *d, const char *first);
+bool is_secret_of_cluster(const struct deployment *d, const char *name);
+const char *secrets_purposes(const char *but);
+void secrets_check_running(const struct deployment *d);
+void secrets_check(const struct deployment *d);
+/* The roles that `app add` has made. */
+const char *applications(const struct deployment *d);
+
+/* ---- additions.c ---- */
+
+/* A variable that names a file or a directory on the manager. */
+struct owners_file {
+    const char *variable;
+    const char *copy;   /* its part */
+    const char *target; /* in a task */
+    enum { OWNERS_CONFIG, OWNERS_CERTIFICATE, OWNERS_SCRIPTS, OWNERS_USERS } kind;
+};
+/* The last one has no variable. */
+extern const struct owners_file OWNERS_FILES[];
+
+const char *path_beside_file(const char *path);
+void additions_ask(void);
+void additions_check_files(const struct deployment *d);
+void additions_find(struct deployment *d);
+void additions_check_roles(const struct deployment *d);
+
+/* ---- images.c ---- */
+
+void images_name(struct deployment *d);
+void images_ask(struct deployment *d);
+/* What this manager has under that reference, or NULL. */
+const json_t *image_inspect(const char *key, const char *reference);
+/* The tag that only this content has. */
+const char *image_pin(const struct image *image);
+bool image_is_pinned_here(const struct image *image);
+void image_choose(const struct deployment *d, struct image *image, bool is_pinned);
+void image_keep(struct image *image);
+/* False after a message if this manager cannot run it. */
+bool image_demand(const struct image *image);
+bool image_is_older(const json_t *image, const json_t *other);
+/* Whether its name is one that release files or `init --registry` give. */
+bool image_is_of_a_release(const struct image *image);
+const char *image_label(const json_t *image, const char *name);
+/* Whether the databases' image accepts HA_JOIN or HA_CLUSTER_ID. */
+bool image_knows(const struct deployment *d, const char *variable);
+
+/* ---- versions.c ---- */
+
+void versions_check(const struct deployment *d);
+void versions_name_left_behind(const struct deployment *d);
+
+/* ---- probes.c ---- */
+
+#define PROBE_SECONDS 30
+#define ANSWERED 64 /* a script adds its answer to this; lower statuses are failures */
+
+/* Runs a task on each node. Returns their "node", "state", "error" and exit status, "answer". */
+json_t *probe(const char *key, int seconds, json_t *options);
+json_t *probe_image(const char *key, const char *reference);
+bool probe_has(const json_t *tasks, const char *node, const char *state);
+/* On a node's own network, with a script that may use has_ipvs. */
+json_t *probe_machines(const char *key, int seconds, const char *image, const char *script);
+void probes_check_nodes(struct deployment *d);
+
+/* ---- trials.c ---- */
+
+void trials_of_variables(const struct deployment *d);
+void trials_in_tasks(const struct deployment *d);
+/* Whether the plan starts tasks of that service. */
+bool will_start(const struct deployment *d, const char *service);
+
+/* ---- checks.c ---- */
+
+void refuse_newer_stack(const struct deployment *d);
+long level_of(const struct deployment *d, const char *service);
+bool is_ours(const struct deployment *d, const char *service);
+void check_stack_there(const struct deployment *d);
+void check_gateways(struct deployment *d);
+void check_networks(const struct deployment *d);
+bool subnet_has_member(const char *subnet);
+
+/* ---- cluster.c ---- */
+
+void cluster_recall(struct deployment *d);
+void cluster_plan_members(struct deployment *d);
+const char *cluster_leaving(const struct deployment *d);
+void cluster_plan_restore(struct deployment *d);
+void cluster_keep_restore(const struct deployment *d);
+void cluster_plan_primary(struct deployment *d);
+void cluster_judge(struct deployment *d);
+
+/* ---- job.c ---- */
+
+bool needs_certificate(void);
+bool job_has_news(const struct deployment *d);
+bool job_has_declared_primary(const struct deployment *d);
+bool job_is_in_file(const struct deployment *d);
+void job_deploy_apart(const struct deployment *d);
+
+/* ---- stack.c ---- */
+
+json_t *stack_make(const struct deployment *d);
+/* The text for Docker, with what the plan adds. `only` is a service, or "all". */
+const char *stack_text(const struct deployment *d, const char *only);
+void stack_create_haproxy_configs(void);
+/* The variables that the Swarm has kept of the last deployment. */
+const char *stack_deployed_file(const json_t *service);
+
+/* ---- prepare.c ---- */
+
+void prepare_variables(struct deployment *d);
+bool prepare_members(void);
+void prepare_deployment(struct deployment *d);
+
+/* ---- deploy.c ---- */
+
+void deploy_check(struct deployment *d);
+/* If the script asks for the stack of one step, this writes it and ends the run. */
+void deploy_stage(const struct deployment *d);
+const char *deploy_agents(const struct deployment *d);
+void deploy_all(const struct deployment *d);
+
+/* ---- the verbs ---- */
+
+void verb_check_stack(struct deployment *d);
+void verb_deploy(struct deployment *d);
+void verb_rotate(struct deployment *d);
+void verb_add_app(struct deployment *d);
+void verb_admit_apps(struct deployment *d);
+void verb_app_password(struct deployment *d);
+void verb_save(struct deployment *d);
+void verb_list_members(struct deployment *d);
+void verb_first_settings(struct deployment *d);
+void verb_look_at_machines(struct deployment *d);
+void verb_look_at_managers(struct deployment *d);
+void verb_distribute(struct deployment *d);
+void verb_push(struct deployment *d);
+void verb_recover_file(struct deployment *d);
+
+#endif

@@ -1,0 +1,198 @@
+/*
+ * Bringing the images to all nodes, and the directory deploy to all managers. `brings` says which
+ * of the two. A node that SSH does not reach is asked by a probe whether it needs anything.
+ */
+#include <string.h>
+
+#include "tools/hadeploy/deployment.h"
+
+static bool
+is_other_node(const struct deployment *d, const json_t *node)
+{
+    return node_is_ready(node) && !same(picture_text(node, "ID"), picture_text(d->engine, "node"));
+}
+
+/* Its text says why SSH fails. */
+static struct outcome
+try_ssh(const json_t *node)
+{
+    return ask(format("ssh.%s", picture_text(node, "ID")),
+               WORDS("try_ssh", node_name_of(node), node_address(node)));
+}
+
+/* The nodes that SSH does not reach, and that lack this reference. */
+static json_t *
+out_of_reach(const struct deployment *d, const char *reference)
+{
+    json_t *nodes = json_array();
+
+    EACH(node, d->swarm.nodes)
+    {
+        if (is_other_node(d, node) && try_ssh(node).status > 0 &&
+            !probe_has(probe_image(format("%.8s", sum_of(reference, "", 0)), reference),
+                       node_name_of(node),
+                       "Complete")) {
+            (void)json_array_append(nodes, node);
+        }
+    }
+    await_answers();
+    return nodes;
+}
+
+/* The verb `distribute` also sends a registry's image, for nodes that cannot pull it. */
+static bool
+is_sent(const struct image *image)
+{
+    return names_contain(get("brings"), "images") &&
+           (!image->is_of_registry || !names_contain(get("brings"), "unless_pulled"));
+}
+
+static void
+choose(const struct deployment *d, struct image *image)
+{
+    const bool may_pin = image->local != NULL && !image->is_of_registry;
+
+    image_choose(d,
+                 image,
+                 may_pin && (image_is_pinned_here(image) ||
+                             json_array_size(out_of_reach(d, image_pin(image))) == 0));
+    if (!image_demand(image)) {
+        return;
+    }
+    if (image->is_kept && image->had.local == NULL && !same(image_pin(image), image->reference)) {
+        TELL("fault this manager lacks the image %s, which the stack runs", image->reference);
+    }
+    EACH(node, out_of_reach(d, image->reference))
+    {
+        TELL("fault %s needs the image %s, but %s",
+             node_name_of(node),
+             image->name,
+             try_ssh(node).text);
+    }
+}
+
+static void
+send_image(const struct deployment *d, const struct image *image)
+{
+    const char *pin = matches(image->reference, "^sha256:") ? image->name : image->reference;
+
+    if (!image->is_of_registry) {
+        STEP("tag_image", image->here, image->name, pin);
+    }
+    EACH(node, d->swarm.nodes)
+    {
+        if (is_other_node(d, node) && try_ssh(node).status == 0) {
+            STEP("send_image", node_name_of(node), node_address(node), image->name, pin);
+        }
+    }
+}
+
+static void
+send_files(const struct deployment *d)
+{
+    EACH(node, d->swarm.nodes)
+    {
+        if (!is_other_node(d, node) || !same(picture_text(node, "Spec.Role"), "manager")) {
+            continue;
+        }
+        if (try_ssh(node).status == 0) {
+            STEP("send_files", node_name_of(node), node_address(node));
+        } else {
+            TELL("warn %s gets no copy of this directory, because %s",
+                 node_name_of(node),
+                 try_ssh(node).text);
+        }
+    }
+}
+
+static const char *
+nodes_that_are_down(const struct deployment *d)
+{
+    const char *ready = ""; /* a machine that has joined anew is listed twice */
+    const char *down = "";
+
+    EACH(node, d->swarm.nodes)
+    {
+        ready = node_is_ready(node) ? with(ready, " ", node_name_of(node)) : ready;
+    }
+    EACH(node, d->swarm.nodes)
+    {
+        down =
+            names_contain(ready, node_name_of(node)) ? down : with(down, " ", node_name_of(node));
+    }
+    return down;
+}
+
+void
+verb_distribute(struct deployment *d)
+{
+    prepare_variables(d);
+    TELL("doing trying SSH");
+    images_ask(d);
+    await_answers();
+    for (size_t i = 0; i < d->n_images; i++) {
+        if (is_sent(&d->images[i])) {
+            choose(d, &d->images[i]);
+        }
+    }
+    end_if_faulty();
+    for (size_t i = 0; i < d->n_images; i++) {
+        if (is_sent(&d->images[i])) {
+            send_image(d, &d->images[i]);
+        }
+    }
+    if (names_contain(get("brings"), "files")) {
+        send_files(d);
+    }
+    if (*nodes_that_are_down(d) != '\0' && names_contain(get("brings"), "images")) {
+        TELL("%s these nodes are down, and got nothing: %s; when they are back, type: %s",
+             names_contain(get("brings"), "unless_pulled") ? "warn" : "die",
+             nodes_that_are_down(d),
+             me("distribute"));
+    }
+}
+
+/* ---- registries ---- */
+
+/* Where the file names the image of a release, it gets that of this one, from the same place. */
+static void
+renew(struct image *image)
+{
+    const char *of_release = get(format("image_of_%s", image->kind));
+    const char *had = image->name;
+    const int prefix = (int)(basename(had) - had);
+
+    image->name = format("%.*s%s", prefix, had, of_release);
+    if (prefix > 0) {
+        image->local = image_inspect(format("release.%s", image->kind), of_release);
+        /* A registry may remove what has lost its tag, and the way back needs the former image. */
+        STEP("push_image", of_release, image_pin(image), "untag");
+        STEP("push_image", of_release, image->name);
+    }
+    if (!same(had, image->name)) {
+        STEP("rename_image", image->variable, had, image->name);
+    }
+}
+
+void
+verb_push(struct deployment *d)
+{
+    prepare_variables(d);
+    if (is_set("updates") && !stack_runs(d)) {
+        DIE("the stack %s does not run, so there is nothing to update; allowed: %s",
+            get("STACK"),
+            me("deploy"));
+    }
+    refuse_newer_stack(d);
+    for (struct image *image = d->images; image < d->images + d->n_images; image++) {
+        if (is_set("registry") && !same(image->kind, "haproxy")) {
+            const char *there = format("%s/%s", get("registry"), basename(image->name));
+
+            STEP("push_image", image->name, there);
+            STEP("put", image->variable, there);
+        } else if (is_set("has_release") && *place_of_variable(image->variable) != '\0' &&
+                   image_is_of_a_release(image)) {
+            renew(image);
+        }
+    }
+}

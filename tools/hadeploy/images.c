@@ -1,0 +1,274 @@
+/*
+ * Which image each service gets. A tag can move, so an image is known by its content.
+ *
+ * Swarm pins a registry's image by its digest. `distribute` gives each other image a second tag on
+ * all nodes, the pin, which ends with a sum of the content. An image that has come in another way
+ * goes by its name, and by its ID once that name has moved. The IDs would not do for all, because
+ * Docker's two image stores give one image different IDs.
+ *
+ * `docker image prune -a` leaves a running image only the last of its tags, which is the pin. So
+ * an image that a service runs by its name gets no pin.
+ */
+#include <string.h>
+
+#include "base/system/timestamp.h"
+#include "tools/hadeploy/deployment.h"
+
+#define ABSENT 1 /* an exit status of ask_image */
+
+void
+images_name(struct deployment *d)
+{
+    bool needs_login = false;
+
+    for (char **kind = items("database " GATEWAYS); *kind != NULL; kind++) {
+        const char *variable = format("HAWSER_%s_IMAGE", in_capitals(*kind));
+        const char *name = get_or(variable, get(format("image_of_%s", *kind)));
+
+        set(variable, name);
+        needs_login |= strchr(name, '/') != NULL;
+        if (same(*kind, "database") || names_contain(d->gateways, *kind)) {
+            d->images[d->n_images++] =
+                (struct image){.kind = *kind, .variable = variable, .name = name};
+        }
+    }
+    set("REGISTRY_LOGIN", needs_login ? "--with-registry-auth" : "");
+}
+
+static int64_t
+seconds_of(const char *time)
+{
+    int64_t seconds = 0;
+
+    return timestamp_parse(time, &seconds) != TIMESTAMP_INVALID ? seconds : 0;
+}
+
+/* Of what both image stores and all versions of Docker tell alike. */
+static const char *
+content_of(const json_t *image)
+{
+    const char *all = format("%lld", (long long)seconds_of(picture_text(image, "Created")));
+
+    for (char **path = items("RootFS.Layers Config.Env Config.Entrypoint Config.Cmd");
+         *path != NULL;
+         path++) {
+        for (size_t i = 0; i < json_array_size(below(image, *path)); i++) {
+            all = format("%s\n%s", all, text_at(below(image, *path), i));
+        }
+    }
+    return sum_of(all, "", 0);
+}
+
+/* The label hawser.image has the name, the reference, the time of the build and the content. */
+static void
+recall(const struct deployment *d, struct image *image)
+{
+    const json_t *label = json_loads(label_of(d, image->kind, "hawser.image"), 0, NULL);
+    const char *deployed = label_of(d, image->kind, "com.docker.stack.image");
+
+    image->had.name = label != NULL ? text_at(label, 0) : deployed;
+    image->had.reference = label != NULL ? text_at(label, 1) : deployed;
+    image->had.built = text_at(label, 2);
+    image->had.content = text_at(label, 3);
+}
+
+/* A name with a slash may also be that of an image which no registry has. */
+static bool
+is_of_registry(const struct deployment *d, const struct image *image, bool is_pulled)
+{
+    const char *running =
+        picture_text(service_of(d, image->kind), "Spec.TaskTemplate.ContainerSpec.Image");
+    const bool is_same_name = same(image->had.name, image->name);
+
+    if (is_pulled || same(image->kind, "haproxy") || matches(image->name, "(^|@)sha256:")) {
+        return true;
+    }
+    if (strchr(image->name, '/') == NULL ||
+        (is_same_name && !same(image->had.reference, image->name))) {
+        return false;
+    }
+    return (is_same_name && strchr(running, '@') != NULL) ||
+           (!is("resolve", "always") && json_array_size(below(image->local, "RepoDigests")) > 0);
+}
+
+const json_t *
+image_inspect(const char *key, const char *reference)
+{
+    return json_array_get(
+        json_loads(ask(key, WORDS("ask_docker", "image", "inspect", reference)).text, 0, NULL), 0);
+}
+
+void
+images_ask(struct deployment *d)
+{
+    for (struct image *image = d->images; image < d->images + d->n_images; image++) {
+        /* Swarm will take what the registry has under that tag, so that must be checked. */
+        const bool pulls = is("resolve", "always") && strchr(image->name, '/') != NULL;
+        const struct outcome answer =
+            ask(format("image.%s", image->kind),
+                WORDS("ask_image", image->name, pulls ? "always" : "missing"));
+
+        recall(d, image);
+        image->local = json_array_get(json_loads(answer.text, 0, NULL), 0);
+        image->had.local = image->local;
+        if (image->local == NULL && answer.status != ABSENT && answer.status != UNANSWERED) {
+            survey_refuse();
+        }
+        if (*image->had.name != '\0' && !same(image->had.reference, image->name)) {
+            image->had.local =
+                image_inspect(format("former.%s", image->kind), image->had.reference);
+        }
+        image->content = content_of(image->local);
+        image->built = picture_text(image->local, "Created");
+        image->is_of_registry = is_of_registry(d, image, answer.status == 0);
+        if (below(image->local, "RepoDigests") != NULL && strchr(image->name, '/') != NULL) {
+            set_here(format("digests.%s", image->name),
+                     json_dumps(below(image->local, "RepoDigests"), JSON_ENCODE_ANY));
+        }
+    }
+}
+
+const char *
+image_pin(const struct image *image)
+{
+    const char *content = content_of(image->local);
+
+    if (matches(image->name, format("-%s$", content))) {
+        return image->name;
+    }
+    return format(
+        "%s%s-%s", image->name, matches(image->name, ":[^/]*$") ? "" : ":latest", content);
+}
+
+bool
+image_is_pinned_here(const struct image *image)
+{
+    const json_t *tags = below(image->local, "RepoTags");
+
+    for (size_t i = 0; i < json_array_size(tags); i++) {
+        if (same(text_at(tags, i), image_pin(image))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Without a recorded content, only this node's container and the age of the tasks tell. */
+static bool
+has_moved(const struct deployment *d, const struct image *image)
+{
+    const json_t *container = container_of(d, image->kind);
+    bool is_newer = false;
+
+    if (*image->had.content != '\0') {
+        return !same(image->had.content, image->content);
+    }
+    EACH(task, d->swarm.tasks)
+    {
+        is_newer |=
+            same(picture_text(task, "ServiceID"), picture_text(service_of(d, image->kind), "ID")) &&
+            same(picture_text(task, "DesiredState"), "running") &&
+            seconds_of(picture_text(task, "CreatedAt")) < seconds_of(image->built);
+    }
+    return is_newer || is_set("updates") ||
+           (container != NULL &&
+            !same(picture_text(container, "Image"), picture_text(image->local, "Id")));
+}
+
+static bool
+stays(const struct deployment *d, const struct image *image, bool is_pinned)
+{
+    if (image->local == NULL || d->keeps_images) {
+        return true;
+    }
+    if (!has_moved(d, image)) {
+        return !is_pinned || !matches(image->had.reference, "^sha256:");
+    }
+    if (is_set("updates") || image->had.local != NULL ||
+        seconds_of(image->built) >= seconds_of(image->had.built)) {
+        return false;
+    }
+    TELL("warn this manager has missed an update of %s, so the stack keeps %s. On a manager that "
+         "has it, type: %s",
+         image->name,
+         image->had.reference,
+         me("distribute"));
+    return true;
+}
+
+void
+image_keep(struct image *image)
+{
+    image->is_kept = true;
+    image->reference = image->had.reference;
+    image->content = image->had.content;
+    image->built = image->had.built;
+    if (image->had.local != NULL) {
+        image->local = image->had.local;
+        image->here = image->reference;
+    }
+    set_here(image->variable, image->reference);
+}
+
+void
+image_choose(const struct deployment *d, struct image *image, bool is_pinned)
+{
+    const bool is_same_name = same(image->had.name, image->name);
+
+    image->reference = image->name;
+    image->here = image->local != NULL ? image->name : NULL;
+    if (image->is_of_registry) {
+        return;
+    }
+    if (is_same_name && stays(d, image, is_pinned)) {
+        image_keep(image);
+    } else if (is_pinned || is_same_name) {
+        image->reference = is_pinned ? image_pin(image) : picture_text(image->local, "Id");
+    }
+    set_here(image->variable, image->reference);
+}
+
+/* A manager that runs no gateway may have lost that image, and must still be able to deploy. */
+bool
+image_demand(const struct image *image)
+{
+    if (image->here == NULL) {
+        TELL("%s %s=%s: no such image, neither here nor in a registry; docs/install/swarm.md, step "
+             "2, loads or builds it",
+             image->is_kept && !same(image->kind, "database") && !is("verb", "distribute")
+                 ? "warn"
+                 : "fault",
+             image->variable,
+             image->name);
+    }
+    return image->here != NULL;
+}
+
+bool
+image_is_older(const json_t *image, const json_t *other)
+{
+    return seconds_of(picture_text(image, "Created")) < seconds_of(picture_text(other, "Created"));
+}
+
+const char *
+image_label(const json_t *image, const char *name)
+{
+    return fact(below(image, "Config.Labels"), format("org.opencontainers.image.%s", name));
+}
+
+/* An agent refuses a variable that it does not know. */
+bool
+image_knows(const struct deployment *d, const char *variable)
+{
+    const char *too_old = same(variable, "HA_JOIN") ? "^0\\.1\\." : "^0\\.[1-3]\\.";
+
+    return !matches(image_label(d->images[0].local, "version"), too_old);
+}
+
+bool
+image_is_of_a_release(const struct image *image)
+{
+    return matches(
+        image->name,
+        format("(^|/)hawser-%s:[0-9]+\\.[0-9]+\\.[0-9]+(-[0-9a-f]{12})?(@.*)?$", image->kind));
+}

@@ -1,0 +1,224 @@
+/*
+ * What `init` writes into a new installation's file, and what it finds out about the Swarm.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/hadeploy/deployment.h"
+
+#define DATABASES_MAX 5
+#define PULL_SECONDS 600
+#define HEARTBEAT_SECONDS 30
+/* The answer is ANSWERED, plus 1 without IPVS, plus 2 with a public address. */
+#define LOOK_AT_MACHINE                                                                            \
+    "answer=64\n"                                                                                  \
+    "has_ipvs || answer=65\n"                                                                      \
+    "private='10|127|169\\.254|192\\.168|172\\.(1[6-9]|2[0-9]|3[01])|"                             \
+    "100\\.(6[4-9]|[7-9][0-9]|1[01][0-9]|12[0-7])'\n"                                              \
+    "if grep -qs '^[23]' /proc/net/if_inet6 || grep -B 1 '/32 host LOCAL' /proc/net/fib_trie |\n"  \
+    "grep -oE '([0-9]+\\.){3}[0-9]+' | grep -qvE \"^($private)\\.\"\n"                             \
+    "then answer=$((answer + 2)); fi\n"                                                            \
+    "exit $answer"
+
+/* The columns of deploy/starting-settings. */
+enum shape { THREE_DATABASES = 2, WITH_WITNESS, FEWER_VOTERS };
+
+static void
+put_line(const char *name, const char *value)
+{
+    if (*value != '\0') {
+        STEP("put", name, value);
+    }
+}
+
+static int
+compare_addresses(const void *a, const void *b)
+{
+    return strverscmp(node_address(*(json_t *const *)a), node_address(*(json_t *const *)b));
+}
+
+static void
+demand_working_nodes(const struct deployment *d)
+{
+    const char *idle = "";
+
+    EACH(node, d->swarm.nodes)
+    {
+        const char *availability = picture_text(node, "Spec.Availability");
+
+        if (!node_is_ready(node) || !same(availability, "active")) {
+            idle = format("%s %s (%s, %s)",
+                          idle,
+                          node_name_of(node),
+                          picture_text(node, "Status.State"),
+                          availability);
+        }
+        if (node_has_label(node, "witness", "true") && !node_has_label(node, "database", "false")) {
+            DIE("%s is labelled as a witness, and needs this too: docker node update --label-add "
+                "database=false %s",
+                node_name_of(node),
+                node_name_of(node));
+        }
+    }
+    if (*idle != '\0') {
+        DIE("these nodes run no task now:%s. Start them, or remove them: docker node rm NODE",
+            idle);
+    }
+}
+
+/* This machine comes first, if it runs a database. */
+static enum shape
+put_members(struct deployment *d)
+{
+    prepare_variables(d);
+    const json_t *self = swarm_find(d->swarm.nodes, "ID", picture_text(d->engine, "node"));
+    const char *databases = node_has_label(self, "database", "false") ? "" : node_address(self);
+    const char *witnesses = "";
+    json_t **nodes = elements(d->swarm.nodes);
+
+    demand_working_nodes(d);
+    qsort(nodes, json_array_size(d->swarm.nodes), sizeof(void *), compare_addresses);
+    for (; *nodes != NULL; nodes++) {
+        if (node_has_label(*nodes, "witness", "true")) {
+            witnesses = with(witnesses, ",", node_address(*nodes));
+        } else if (!node_has_label(*nodes, "database", "false")) {
+            databases = with(databases, ",", node_address(*nodes));
+        }
+    }
+    const size_t n = count(databases);
+
+    if (n < 1 || n > DATABASES_MAX) {
+        DIE("%zu nodes would run a database; allowed here: 1 to %d. This takes one out: docker "
+            "node update --label-add database=false NODE",
+            n,
+            DATABASES_MAX);
+    }
+    put_line("PRIMARY_IP", items(databases)[0]);
+    put_line("REPLICAS_IP", databases + strcspn(databases, ",") + (n > 1));
+    put_line("WITNESS_IPS", witnesses);
+    TELL("say the databases are %s%s%s",
+         databases,
+         *witnesses != '\0' ? ", and the witness is " : "",
+         witnesses);
+    if (n >= 3) {
+        return THREE_DATABASES;
+    }
+    if (n == 2 && *witnesses != '\0') {
+        TELL("warn with two databases, writes go on when either is lost. Until it is back, new "
+             "commits are on one machine only, and are lost with that machine's disk");
+        return WITH_WITNESS;
+    }
+    TELL("warn no failover is possible, because that needs two databases and three votes. For a "
+         "witness: docker node update --label-add witness=true --label-add database=false NODE");
+    return FEWER_VOTERS;
+}
+
+void
+verb_list_members(struct deployment *d)
+{
+    (void)put_members(d);
+}
+
+void
+verb_first_settings(struct deployment *d)
+{
+    const enum shape shape = put_members(d);
+    /* A session costs memory in the gateway and in the server. */
+    const long long megabytes = least_memory(d) >> 20;
+    const int sessions = megabytes >= 3500 ? 100 : megabytes >= 1750 ? 50 : 32;
+
+    put_line("HA_FAILOVER", get("failover"));
+    for (char **line = lines_of(part("starting-settings")->text); *line != NULL; line++) {
+        char **row = items(*line);
+
+        if (count(*line) > FEWER_VOTERS && names_contain("all swarm", row[0]) &&
+            !same(row[shape], "-")) {
+            put_line(row[1], row[shape]);
+        }
+    }
+    put_line("PGPOOL_NUM_INIT_CHILDREN", format("%d", sessions));
+    /* Others still get in when only one gateway is left, and the servers have room for both. */
+    put_line("HAWSER_APP_CONNECTIONS", format("%d", sessions * 3 / 4));
+    put_line("POSTGRESQL_CONF", format("max_connections=%d", sessions > 32 ? 3 * sessions : 100));
+    /* Another driver sends the logs elsewhere, or bounds them itself. */
+    put_line("HAWSER_LOG_SIZE", same(picture_text(d->engine, "logs"), "json-file") ? "100MB" : "");
+}
+
+void
+verb_look_at_machines(struct deployment *d)
+{
+    const char *databases = "";
+    const char *lacking = "";
+    const char *exposed = "";
+
+    prepare_variables(d);
+    TELL("doing looking at the nodes");
+    EACH(task, probe_machines("machines", PULL_SECONDS, d->images[0].name, LOOK_AT_MACHINE))
+    {
+        const int64_t answer = picture_int(task, "answer") - ANSWERED;
+
+        if (answer < 0 || answer > 3) {
+            TELL("fault %s cannot run the image %s: %s. It comes over SSH, from the registry of "
+                 "--registry, or by docker load",
+                 fact(task, "node"),
+                 d->images[0].name,
+                 *fact(task, "error") != '\0' ? fact(task, "error") : "no task ran there");
+        }
+        lacking = answer % 2 == 1 ? with(lacking, " ", fact(task, "node")) : lacking;
+        exposed = answer >= 2 ? with(exposed, " ", fact(task, "node")) : exposed;
+    }
+    end_if_faulty();
+    if (*exposed != '\0') {
+        TELL("warn the ports %s, %s, %s and those of the gateways would be open on the public "
+             "address of %s, and ufw does not close Docker's ports. Before you deploy, set up the "
+             "firewall of docs/install/swarm-by-hand.md#firewall, or that of your provider",
+             get_or_preset("PORT_DATABASE"),
+             get_or_preset("HA_PEER_PORT"),
+             get_or_preset("HA_HTTP_PORT"),
+             exposed);
+    }
+    if (*lacking != '\0') {
+        for (char **kind = items(is("gateway", "haproxy") ? "PGPOOL" : in_capitals(d->gateways));
+             *kind != NULL;
+             kind++) {
+            put_line(format("%s_PUBLISH_MODE", *kind), "host");
+            put_line(format("%s_ENDPOINT_MODE", *kind), "dnsrr");
+        }
+        TELL("warn the kernel of %s has no IPVS, so Swarm has no mesh. Clients outside the Swarm "
+             "must name all nodes",
+             lacking);
+    }
+    EACH(node, d->swarm.nodes)
+    {
+        databases = node_has_label(node, "database", "false")
+                        ? databases
+                        : with(databases, " ", node_name_of(node));
+    }
+    set("DATABASE_NODES", databases);
+}
+
+void
+verb_look_at_managers(struct deployment *d)
+{
+    prepare_variables(d);
+    const long long heartbeat =
+        picture_int(d->engine, "swarm.Spec.Dispatcher.HeartbeatPeriod") / 1000000000;
+    int n_managers = 0;
+
+    EACH(node, d->swarm.nodes)
+    {
+        n_managers += same(picture_text(node, "Spec.Role"), "manager");
+    }
+    if (n_managers < 3 && json_array_size(d->swarm.nodes) >= 3) {
+        TELL("warn the Swarm has %d of the three managers that it needs to outlast the loss of "
+             "one; without their majority it starts no task anywhere. For each further one: docker "
+             "node promote NODE",
+             n_managers);
+    }
+    if (heartbeat < HEARTBEAT_SECONDS) {
+        TELL("warn Swarm restarts the healthy database of a node that was silent for %lld s. This "
+             "gives it more time: docker swarm update --dispatcher-heartbeat %ds",
+             3 * heartbeat,
+             HEARTBEAT_SECONDS);
+    }
+}

@@ -1,0 +1,193 @@
+/*
+ * What most verbs begin with: the variables, the survey, and what follows from the two.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/config/config.h"
+#include "tools/hadeploy/deployment.h"
+
+/* A plain `deploy` goes back to Pgpool-II, but other verbs must not exchange the gateway. */
+static bool
+keeps_haproxy(const struct deployment *d)
+{
+    const char *stack = get_or("STACK", "hawser");
+    const json_t *pgpool = swarm_find(d->swarm.services, "Spec.Name", format("%s_pgpool", stack));
+
+    return !is_set("gateway") &&
+           (is_set("updates") || names_contain("add_app admit_apps", get("verb"))) &&
+           names_contain(get("services"), format("%s_haproxy", stack)) &&
+           below(pgpool, "Spec.Mode.Global") == NULL &&
+           picture_int(pgpool, "Spec.Mode.Replicated.Replicas") == 0;
+}
+
+void
+prepare_variables(struct deployment *d)
+{
+    const struct part *env = part("env");
+    const struct part *env_py = part("env.py");
+    const bool needs_files = !names_contain("look declare", get("verb"));
+
+    d->extras = read_files(env->text, env->size, env_py->text, env_py->size);
+    if (!check_stack_name()) {
+        records_end();
+    }
+    if (!is_set("lost")) {
+        survey_ask(d);
+    }
+    if (needs_files) {
+        additions_ask();
+    }
+    await_answers();
+    if (keeps_haproxy(d)) {
+        set_here("gateway", "haproxy");
+    }
+    check_values();
+    d->kept = keep_settable();
+    d->gateways = is("gateway", "both") ? "pgpool pgbouncer" : get("gateway");
+    set("STACK", get_or("STACK", "hawser"));
+    d->running = variables_of(service_of(d, "database"));
+    set("RUNNING_MEMBERS", listed_in_stack(d, MEMBERS));
+    images_name(d);
+    secrets_take_names(d);
+    if (needs_files) {
+        additions_check_files(d);
+        end_if_faulty();
+        survey_demand(d);
+    }
+}
+
+bool
+prepare_members(void)
+{
+    const char *place = place_of_variable("REPLICAS_IP");
+
+    set_here("in_place", *place != '\0' ? format(" in %s", place) : "");
+    return find_members();
+}
+
+static void
+count_gateways(struct deployment *d)
+{
+    const char *machines = ""; /* one that has joined anew is listed twice */
+    /* A port in host mode would keep a new task from starting beside the old one. */
+    bool stops_first = is("PGPOOL_PUBLISH_MODE", "host");
+
+    EACH(node, d->swarm.nodes)
+    {
+        machines = with(machines, " ", format("%s/%s", node_name_of(node), node_address(node)));
+    }
+    d->n_pgpools = strtoul(get_or("PGPOOL_REPLICAS", "1"), NULL, 10);
+    if (is("PGPOOL_DEPLOY_MODE", "global") && !is("gateway", "haproxy")) {
+        d->n_pgpools = count(machines);
+    } else if (d->n_pgpools > 1 && d->n_pgpools >= count(machines)) {
+        d->n_pgpools = count(machines);
+        stops_first |= d->n_pgpools > 1; /* no node is free for a new task */
+    }
+    set_here("GATEWAY_UPDATE_ORDER", stops_first ? "stop-first" : "start-first");
+}
+
+/* A witness stays in the stack over deployments, or it would keep the settings of before. */
+static void
+find_witness(struct deployment *d)
+{
+    d->has_witness =
+        is_set("witness") ||
+        (is_set("WITNESS_IPS") && (service_of(d, "witness") != NULL ||
+                                   json_object_get(d->configs, of_stack("unproven")) != NULL));
+    if (is_set("WITNESS_IPS") && !d->has_witness) {
+        TELL("warn WITNESS_IPS=%s: this stack runs no witness, and if no other stack does, a vote "
+             "is missing; --witness adds it",
+             get("WITNESS_IPS"));
+    }
+}
+
+/* A deployment that may be the answer to a lost primary is not held up by a half-done update. */
+static void
+choose_image(const struct deployment *d, struct image *image)
+{
+    image_choose(d, image, image_is_pinned_here(image));
+    if (is_set("head") || is_set("updates") || image->is_of_registry || image->is_kept ||
+        !same(image->had.name, image->name)) {
+        return;
+    }
+    const json_t *lacking = swarm_find(
+        probe_image(format("%s_new", image->kind), image->reference), "state", "Rejected");
+
+    await_answers();
+    if (lacking != NULL) {
+        TELL("warn %s lacks the new content of the image %s, so the stack keeps what it has. When "
+             "the cluster serves again, type: %s",
+             fact(lacking, "node"),
+             image->name,
+             me("update"));
+        image_keep(image);
+    }
+}
+
+/* Docker would replace such bytes without a word. */
+static void
+refuse_other_encodings(const struct deployment *d)
+{
+    json_t *all = json_copy(d->extras);
+    const json_t *value;
+    const char *name;
+    size_t n;
+
+    for (const struct config_variable *v = config_variables(&n); n > 0; n--, v++) {
+        if (v->why_not == NULL && v->to != TO_SCRIPT) {
+            put(all, v->name, get(v->name));
+        }
+    }
+    json_object_foreach(all, name, value)
+    {
+        if (json_string(fact(all, name)) == NULL) {
+            TELL("fault %s: its value is not UTF-8; allowed: a file saved as UTF-8", name);
+        }
+    }
+}
+
+void
+prepare_deployment(struct deployment *d)
+{
+    prepare_variables(d);
+    refuse_newer_stack(d);
+    secrets_find_generations(d);
+    refuse_other_encodings(d);
+    additions_find(d);
+    end_if_faulty();
+    count_gateways(d);
+    survey_ask_agents(d);
+    images_ask(d);
+    if (container_of(d, "database") != NULL) {
+        set_here("control",
+                 ask("control",
+                     WORDS("ask_docker",
+                           "exec",
+                           "-e",
+                           "LC_ALL=C",
+                           picture_text(container_of(d, "database"), "Id"),
+                           "pg_controldata"))
+                     .text);
+    }
+    await_answers();
+    if (!prepare_members()) {
+        records_end();
+    }
+    /* Only the job gets the tags, so a label that changes restarts no database. */
+    const char *tags = sorted(lines_of(find_labels()));
+
+    end_if_faulty();
+    set("HA_NODE_LABELS", *tags != '\0' ? tags : "none");
+    set("HACTL_PLANNED", "");
+    cluster_recall(d);
+    cluster_plan_members(d);
+    cluster_plan_restore(d);
+    find_witness(d);
+    for (size_t i = 0; i < d->n_images; i++) {
+        choose_image(d, &d->images[i]);
+    }
+    if (d->keeps_images && is("resolve", "always")) {
+        set_here("resolve", "changed");
+    }
+}

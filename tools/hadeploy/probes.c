@@ -1,0 +1,294 @@
+/*
+ * Whether each node has the images, the directories, IPVS and the ports. A probe is a task on each
+ * node. Its answer is its exit status, because Docker delivers a log late or never.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/hadeploy/deployment.h"
+
+#define GLANCE_SECONDS 10
+/* A machine answers with ANSWERED, plus NO_IPVS, plus the position of a port that is taken. */
+#define NO_IPVS 32
+#define TRY_PORTS                                                                                  \
+    "answer=64 n=0\n"                                                                              \
+    "has_ipvs || answer=96\n"                                                                      \
+    "for port in %s; do\n"                                                                         \
+    "n=$((n + 1))\n"                                                                               \
+    "! grep -qsE \":$port 0+:0000 0A \" /proc/net/tcp /proc/net/tcp6 || exit $((answer + n))\n"    \
+    "done\n"                                                                                       \
+    "exit $answer"
+/* Docker loads the module only for the first service that needs it. */
+#define HAS_IPVS                                                                                   \
+    "has_ipvs() { [ -e /proc/net/ip_vs ] ||\n"                                                     \
+    "grep -qs /ip_vs.ko \"/node-lib/modules/$(uname -r)/modules.dep\"; }\n"
+
+json_t *
+probe(const char *key, int seconds, json_t *options)
+{
+    json_t *words =
+        WORDS("probe_nodes", key, format("%d", seconds), "--read-only", "--entrypoint", "sh");
+    json_t *tasks = json_array();
+
+    (void)json_array_extend(words, options);
+    const struct outcome answer = ask(format("probe.%s", key), words);
+
+    if (answer.status > 0) {
+        TELL("complain %s", answer.complaint);
+        survey_refuse();
+    }
+    for (char **line = lines_of(answer.text); *line != NULL; line++) {
+        char *rest = *line;
+        const char *state = strsep(&rest, "|");
+        const char *node = strsep(&rest, "|");
+        const char *code = rest != NULL ? strstr(rest, "exit (") : NULL;
+        json_t *task = json_pack("{s:I}", "answer", code != NULL ? strtoll(code + 6, NULL, 10) : 0);
+
+        put(task, "state", format("%.*s", (int)strcspn(state, " "), state));
+        put(task, "node", node != NULL ? node : "");
+        put(task, "error", rest != NULL ? rest : "");
+        (void)json_array_append_new(tasks, task);
+    }
+    return tasks;
+}
+
+static json_t *
+probe_as_nobody(
+    const char *key, int seconds, json_t *options, const char *image, const char *script)
+{
+    ADD(options, "--network", "host", "--user", "65534", image, "-c", script);
+    return probe(key, seconds, options);
+}
+
+json_t *
+probe_image(const char *key, const char *reference)
+{
+    return probe_as_nobody(key, PROBE_SECONDS, json_array(), reference, "true");
+}
+
+json_t *
+probe_machines(const char *key, int seconds, const char *image, const char *script)
+{
+    return probe_as_nobody(key,
+                           seconds,
+                           WORDS("--mount", "type=bind,source=/lib,target=/node-lib,readonly"),
+                           image,
+                           format(HAS_IPVS "%s", script));
+}
+
+bool
+probe_has(const json_t *tasks, const char *node, const char *state)
+{
+    return same(fact(swarm_find(tasks, "node", node), "state"), state);
+}
+
+/* What a running stack has lived with is only a note until its tasks restart, and so is what
+ * concerns a node without a member. Docker's words for a missing image depend on its version. */
+static void
+tell_rejection(const struct deployment *d, const struct image *image, const json_t *task)
+{
+    const char *address = address_of(fact(task, "node"));
+    const bool is_needed = names_contain(listed(DATABASES), address) ||
+                           (image == d->images && will_start(d, "witness") &&
+                            names_contain(get("WITNESS_IPS"), address));
+    const bool is_new = names_contain(d->plan.new_images, image->kind) ||
+                        (will_start(d, image->kind) && is_set("head") && !is_set("force")) ||
+                        !names_contain(listed_in_stack(d, MEMBERS), address);
+
+    TELL("%s %s lacks the image %s%s, or cannot start it. Swarm says: %s. This brings it there: %s",
+         is_needed && is_new ? "fault" : "warn",
+         fact(task, "node"),
+         image->reference,
+         matches(image->reference, "^sha256:") ? format(", which is %s here", image->name) : "",
+         fact(task, "error"),
+         me("distribute"));
+    if (!same(fact(task, "node"), picture_text(d->engine, "name"))) {
+        STEP("advise_ssh", fact(task, "node"), address);
+    }
+}
+
+/* The databases and the other nodes work all the same, so a deployment goes on. */
+static void
+tell_missing_ipvs(const struct deployment *d, const char *node, bool is_member)
+{
+    const char *cure = "";
+
+    for (char **kind = items(in_capitals(d->gateways)); *kind != NULL; kind++) {
+        if (same(*kind, "HAPROXY")) {
+            cure = is("PGPOOL_PUBLISH_MODE", "host") ? "" : " PGPOOL_PUBLISH_MODE=host";
+        } else if (!is(format("%s_ENDPOINT_MODE", *kind), "dnsrr")) {
+            cure = format("%s %s_PUBLISH_MODE=host %s_ENDPOINT_MODE=dnsrr", cure, *kind, *kind);
+        }
+    }
+    if (*cure != '\0') {
+        TELL("%s %s has no IPVS, so Swarm leads no client from there to a gateway; install a "
+             "kernel with the module ip_vs, or set%s",
+             is_member && is("verb", "check") && !stack_runs(d) ? "fault" : "warn",
+             node,
+             cure);
+    }
+}
+
+/* After `docker stack rm`, the stack's own containers keep their ports until they have stopped. */
+static bool
+may_be_stopping(const struct deployment *d)
+{
+    const char *filter = format("--filter=label=com.docker.stack.namespace=%s", get("STACK"));
+
+    return !is("verb", "check") && !stack_runs(d) &&
+           *ask("volumes", WORDS("ask_docker", "volume", "ls", "-q", filter)).text != '\0';
+}
+
+static void
+judge_node(const struct deployment *d, const struct image *image, const json_t *task)
+{
+    const char *node = fact(task, "node");
+    const bool is_member = names_contain(listed(DATABASES), address_of(node));
+    const int64_t answer = picture_int(task, "answer") - ANSWERED;
+    const size_t port = (size_t)answer % NO_IPVS;
+
+    if (same(fact(task, "state"), "Rejected")) {
+        tell_rejection(d, image, task);
+    } else if (answer >= 0 && answer < ANSWERED && port <= count(d->new_ports)) {
+        if (answer >= NO_IPVS) {
+            tell_missing_ipvs(d, node, is_member);
+        }
+        if (port > 0) {
+            TELL("%s %s: that port is taken on %s; stop the program that `ss -ltnp` shows there, "
+                 "or set a free one",
+                 is_member && !may_be_stopping(d) ? "fault" : "warn",
+                 items(d->new_ports)[port - 1],
+                 node);
+        }
+    } else if (!same(fact(task, "state"), "Complete")) {
+        TELL("warn %s is not checked for %s: %s",
+             *node != '\0' ? node : "each node",
+             image->reference,
+             *fact(task, "error") != '\0' ? fact(task, "error") : "no task ran there");
+    }
+}
+
+/* `docker system prune -a` removes a gateway's image from a node that runs none. */
+static json_t *
+probe_spare_nodes(const struct deployment *d, const struct image *image)
+{
+    json_t *options = json_array();
+    size_t n_spare = 0;
+
+    EACH(node, d->swarm.nodes)
+    {
+        bool is_spare =
+            node_is_ready(node) && same(picture_text(node, "Spec.Availability"), "active");
+
+        EACH(task, d->swarm.tasks)
+        {
+            is_spare &= !same(picture_text(task, "NodeID"), picture_text(node, "ID")) ||
+                        !same(picture_text(task, "ServiceID"),
+                              picture_text(service_of(d, image->kind), "ID")) ||
+                        !same(picture_text(task, "Status.State"), "running");
+        }
+        n_spare += is_spare;
+        if (!is_spare) {
+            ADD(options, "--constraint", format("node.id!=%s", picture_text(node, "ID")));
+        }
+    }
+    return n_spare == 0
+               ? NULL
+               : probe_as_nobody(image->kind, GLANCE_SECONDS, options, image->reference, "true");
+}
+
+/* A deployment tries only what is new or restarts, because it must not wait for a lost node. */
+static json_t *
+probe_for(const struct deployment *d, const struct image *image)
+{
+    const bool is_database = image == d->images;
+    const char *ports = "";
+
+    if (!is("verb", "check") && !d->has_other_members && !will_start(d, image->kind) &&
+        !(is_database && (count(d->new_ports) > 0 || will_start(d, "witness")))) {
+        return !is_database && is_set("wait") && is_set("head") && !image->is_of_registry
+                   ? probe_spare_nodes(d, image)
+                   : NULL;
+    }
+    for (char **port = items(d->new_ports); *port != NULL; port++) {
+        ports = format("%s %04lX", ports, strtoul(*port + strcspn(*port, "=") + 1, NULL, 10));
+    }
+    return is_database ? probe_machines(
+                             image->kind, PROBE_SECONDS, image->reference, format(TRY_PORTS, ports))
+                       : probe_image(image->kind, image->reference);
+}
+
+/* Images that were built on each node differ, and earlier releases deploy those. */
+static void
+compare_contents(struct image *image, const json_t *by_name)
+{
+    if (image->is_of_registry || image->is_kept || !same(image->reference, image->name) ||
+        image_is_pinned_here(image)) {
+        return;
+    }
+    EACH(task, probe_image(format("%s_id", image->kind), picture_text(image->local, "Id")))
+    {
+        if (same(fact(task, "state"), "Rejected") &&
+            !probe_has(by_name, fact(task, "node"), "Rejected")) {
+            TELL("warn %s may have another image under the name %s than this manager. This gives "
+                 "all nodes the same: %s",
+                 fact(task, "node"),
+                 image->name,
+                 me("update"));
+            image->content = "";
+        }
+    }
+}
+
+/* Swarm rejects a task whose node lacks a directory. This probe hides no other answer. */
+static void
+check_mounts(const struct deployment *d, const char *service, const json_t *of_image)
+{
+    const json_t *paths = json_object_get(d->plan.mounts, service);
+    const char *needing = listed(same(service, "witness") ? "WITNESS_IPS" : DATABASES);
+    json_t *options = json_array();
+
+    if (json_array_size(paths) == 0 || !(is("verb", "check") || will_start(d, service))) {
+        return;
+    }
+    for (size_t i = 0; i < json_array_size(paths); i++) {
+        ADD(options,
+            "--mount",
+            format("type=bind,\"source=%s\",target=/mnt/%zu,readonly",
+                   doubled(text_at(paths, i), '"'),
+                   i));
+    }
+    EACH(task,
+         probe_as_nobody(
+             format("%s_mounts", service), PROBE_SECONDS, options, d->images[0].reference, "true"))
+    {
+        const char *node = fact(task, "node");
+
+        if (names_contain("Rejected Failed", fact(task, "state")) &&
+            names_contain(needing, address_of(node)) && !probe_has(of_image, node, "Rejected")) {
+            TELL("%s %s cannot start a task of %s. Swarm says: %s",
+                 will_start(d, service) ? "fault" : "warn",
+                 node,
+                 of_stack(service),
+                 fact(task, "error"));
+        }
+    }
+}
+
+void
+probes_check_nodes(struct deployment *d)
+{
+    for (struct image *image = d->images; image < d->images + d->n_images; image++) {
+        const json_t *tasks = probe_for(d, image);
+
+        EACH(task, tasks)
+        {
+            judge_node(d, image, task);
+        }
+        compare_contents(image, tasks);
+    }
+    for (char **service = items(format("database witness %s", d->gateways)); *service != NULL;
+         service++) {
+        check_mounts(d, *service, probe_for(d, d->images));
+    }
+}

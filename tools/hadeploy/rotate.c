@@ -1,0 +1,229 @@
+/*
+ * `rotate NAME`, in the three steps of docs/guide/security.md.
+ *
+ * The Docker config STACK_rotation says what is rotated, from which secret to which, and the
+ * databases' service shows the step. So the same command continues, on any manager.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/hadeploy/deployment.h"
+
+#define LAST_STEP 3
+/* Exit statuses of `hactl status` beside a primary. */
+#define NO_FAILOVER 5
+#define WRITES_FAIL 6
+
+struct rotation {
+    struct docker_secret *secret;
+    const char *from;
+    const char *to;
+    bool is_begun;
+    bool goes_one_step;
+    int health; /* that the cluster must have again after each step */
+};
+
+static const char *
+used_at(const struct rotation *r, long at)
+{
+    return at < 2 ? r->from : r->to;
+}
+
+static const char *
+accepted_at(const struct rotation *r, long at)
+{
+    return at == 1 ? r->to : at == 2 ? r->from : "";
+}
+
+static struct rotation
+find_rotation(struct deployment *d)
+{
+    char **begun = items(record_of(d, "rotation"));
+    struct rotation r = {.secret = d->secret,
+                         .is_begun = count(record_of(d, "rotation")) == 3,
+                         .goes_one_step = is_set("step")};
+
+    while (!is("name", r.secret->purpose)) {
+        if (++r.secret == d->secret + SECRETS) {
+            DIE("rotate %s: no such secret; allowed: %s", get("name"), secrets_purposes(""));
+        }
+    }
+    /* The next generation of one would be taken for that of the other. */
+    if (d->pcp_is_superuser && names_contain("pcp superuser", get("name"))) {
+        DIE("PCP_PASS_SECRET is the superuser's secret; allowed: a separate one, and then a "
+            "deployment");
+    }
+    if (level_of(d, "database") != STACK_LEVEL) {
+        DIE("the stack %s does not run, or not with these files; first: %s",
+            get("STACK"),
+            me("deploy"));
+    }
+    if (r.is_begun && !is("name", begun[0])) {
+        DIE("another rotation is under way; first: %s", me(format("rotate %s", begun[0])));
+    }
+    r.from = r.is_begun ? begun[1] : r.secret->used;
+    r.to =
+        r.is_begun
+            ? begun[2]
+            : format("%s.%ld", r.secret->first, secrets_newest_generation(d, r.secret->first) + 1);
+    return r;
+}
+
+/* Each step deploys the stack, which must not exchange its gateway on the way. */
+static void
+demand_same_gateways(const struct deployment *d)
+{
+    for (char **name = items(d->gateways); *name != NULL; name++) {
+        const json_t *mode = below(service_of(d, *name), "Spec.Mode");
+
+        if (below(mode, "Global") == NULL && picture_int(mode, "Replicated.Replicas") == 0) {
+            DIE("the stack does not run %s; give --gateway as for deploy", *name);
+        }
+    }
+}
+
+/* Roles are replicated, and the servers of one site verify those of the other. With certificates
+ * of its own, a site shows the other one nothing that is derived from the cluster secret. */
+static void
+keep_sites_in_step(const struct deployment *d, struct rotation *r)
+{
+    const bool is_shared = names_contain("superuser replication pooler", get("name")) ||
+                           (is("name", "cluster") && !is_set("HA_TLS_DIR"));
+
+    if (!is_shared || is_set("undo") || (!is_set("STANDBY_OF") && !is_set("HA_OTHER_SITE"))) {
+        return;
+    }
+    if (!is_set("from") && !has_secret(d, r->to)) {
+        DIE("the other site needs the same %s secret; allowed: --from FILE, at both sites "
+            "(docs/guide/disaster-recovery.md)",
+            get("name"));
+    }
+    r->goes_one_step = true;
+    TELL(
+        "say note: make each step at both sites before the next one, first where writes are taken");
+}
+
+static int
+step_there(const struct rotation *r)
+{
+    for (int at = 0; at <= LAST_STEP; at++) {
+        if (same(r->secret->used, used_at(r, at)) && same(r->secret->other, accepted_at(r, at))) {
+            return at;
+        }
+    }
+    DIE("the rotation goes from %s to %s, but the databases have %s; to forget it: docker config "
+        "rm %s",
+        r->from,
+        r->to,
+        r->secret->used,
+        of_stack("rotation"));
+}
+
+/* A step that is complete restarts nothing when it is deployed again. */
+static void
+deploy_step(const struct deployment *d, const struct rotation *r, int at)
+{
+    static const char *const MEANS[] = {"only the old one is valid",
+                                        "all accept the new one",
+                                        "all use the new one",
+                                        "the old one is dropped"};
+
+    TELL("say %s secret, step %d of 3: %s", get("name"), at, MEANS[at]);
+    STEP("enter_rotation_step", format("%d", at), r->secret->variable, used_at(r, at));
+    if (!is_set("force")) {
+        STEP("wait_for_replay");
+    }
+    STEP("deploy_in_turn", deploy_agents(d));
+    STEP("wait_settled", format("%d", r->health));
+    deploy_all(d);
+    for (char **name = items(d->gateways); *name != NULL; name++) {
+        STEP("wait_updated", *name, "running");
+    }
+}
+
+static void
+undo(const struct deployment *d, struct rotation *r)
+{
+    if (!r->is_begun) {
+        DIE("no rotation is under way");
+    }
+    if (step_there(r) > 1 && !is("name", "superuser")) {
+        DIE("%s is in use already; finish with '%s', then rotate again",
+            r->to,
+            me(format("rotate %s", get("name"))));
+    }
+    r->health = NO_FAILOVER;
+    deploy_step(d, r, 0);
+    if (has_secret(d, r->to)) {
+        STEP("remove", "secret", r->to);
+    }
+    STEP("remove", "config", of_stack("rotation"));
+    TELL("say the %s secret is %s again, and %s was removed", get("name"), r->from, r->to);
+}
+
+static void
+finish(const struct deployment *d, const struct rotation *r)
+{
+    int at = step_there(r);
+
+    if (!r->is_begun) { /* of two who begin at once, one fails here */
+        STEP("create_record", "rotation", format("%s %s %s", get("name"), r->from, r->to));
+    }
+    if (has_secret(d, r->to)) {
+        TELL("say continuing the rotation to %s%s",
+             r->to,
+             is_set("from") ? ", which exists: --from is not read again" : "");
+    } else {
+        STEP("create_secret", r->to, get("from"));
+    }
+    if (at > 0) {
+        deploy_step(d, r, at); /* it may have been interrupted */
+    }
+    while (at < LAST_STEP) {
+        /* No part of the stack logs in as the superuser, so none needs two passwords. */
+        at = is("name", "superuser") ? LAST_STEP : at + 1;
+        deploy_step(d, r, at);
+        if (r->goes_one_step && at < LAST_STEP) {
+            TELL("say both generations are valid; repeat this command for the next step");
+            return;
+        }
+    }
+    STEP("remove", "config", of_stack("rotation"));
+    TELL("say the %s secret is %s now, and %s opens nothing; %s needs no change",
+         get("name"),
+         r->to,
+         r->from,
+         basename(get("env_file")));
+}
+
+void
+verb_rotate(struct deployment *d)
+{
+    d->keeps_images = true;
+    prepare_deployment(d);
+    struct rotation r = find_rotation(d);
+    const bool has_primary = d->health == 0 || d->health == NO_FAILOVER || d->health == WRITES_FAIL;
+
+    demand_same_gateways(d);
+    keep_sites_in_step(d, &r);
+    deploy_check(d);
+    if (is_set("stage")) {
+        const long at = strtol(get("rotation_step"), NULL, 10);
+
+        set_here(r.secret->variable, used_at(&r, at));
+        r.secret->other = accepted_at(&r, at);
+        deploy_stage(d);
+    }
+    if (is_set("from")) {
+        STEP("check_new_secret", d->images[0].here, r.secret->of_agent);
+    }
+    if (!has_primary && !r.is_begun) {
+        DIE("the cluster has no primary, and nothing was changed: %s", me("status"));
+    }
+    r.health = has_primary ? d->health : NO_FAILOVER;
+    if (is_set("undo")) {
+        undo(d, &r);
+    } else {
+        finish(d, &r);
+    }
+}

@@ -1,0 +1,374 @@
+/*
+ * The compose files of deploy/, the variables and the decisions become the one file for Docker.
+ */
+#include <openssl/evp.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/hadeploy/deployment.h"
+
+#define LOG_FILES 4
+
+static json_t *
+read_shipped_files(const struct deployment *d)
+{
+    const bool has_pgbouncer = names_contain(d->gateways, "pgbouncer");
+    const struct {
+        const char *file;
+        bool is_wanted;
+    } all[] = {
+        {"stack.yml", true},
+        {"pgbouncer.yml", has_pgbouncer},
+        {"declare.yml", job_is_in_file(d)},
+        {"witness.yml", d->has_witness},
+        {"haproxy.yml", is("gateway", "haproxy")},
+        {"own-pki.yml", is_set("HA_TLS_DIR")},
+    };
+    json_t *stack = json_object();
+
+    for (size_t i = 0; i < HA_COUNT_OF(all); i++) {
+        stack = all[i].is_wanted ? compose_add(stack, part(all[i].file)->text) : stack;
+    }
+    if (!d->has_witness) {
+        (void)json_object_del(below(stack, "services"), "witness");
+    }
+    if (!has_pgbouncer) {
+        (void)json_object_del(below(stack, "services"), "pgbouncer");
+    }
+    if (is("gateway", "pgbouncer")) {
+        (void)json_object_del(below(stack, "services"), "pgpool");
+        (void)json_object_del(below(stack, "services.database.environment"), "PGPOOL_HOSTS");
+    }
+    return compose_filled(stack);
+}
+
+/* ---- HAProxy ---- */
+
+/* haproxy.cfg with the members in the place of its examples. */
+static const char *
+haproxy_configuration(void)
+{
+    const char *done = "";
+
+    for (char *rest = format("%s", part("haproxy.cfg")->text); rest != NULL && *rest != '\0';) {
+        const char *line = strsep(&rest, "\n");
+        char **members = items(matches(line, "^    server node1 ") ? listed(DATABASES) : "");
+
+        for (size_t i = 0; members[i] != NULL; i++) {
+            done = format("%s    server node%zu %s:%s check port %s verifyhost %s\n",
+                          done,
+                          i + 1,
+                          members[i],
+                          get_or_preset("PORT_DATABASE"),
+                          get_or_preset("HA_HTTP_PORT"),
+                          members[i]);
+        }
+        done = matches(line, "^    server node[0-9]+ ") ? done : format("%s%s\n", done, line);
+    }
+    return done;
+}
+
+/* The CA is known only when agents run. */
+static const char *
+haproxy_ca(void)
+{
+    return format("%s\n", get_or("ca", "# deploy/hawser puts here what hactl ca prints"));
+}
+
+void
+stack_create_haproxy_configs(void)
+{
+    STEP("create_haproxy_configs", get("HAPROXY_CFG_SUM"), haproxy_configuration(), haproxy_ca());
+}
+
+/* ---- what the variables add ---- */
+
+static void
+add_port(json_t *service, const char *port, const char *mode)
+{
+    if (!same(port, "0")) {
+        (void)json_array_append_new(
+            list_at(service, "ports"),
+            json_pack("{s:s, s:s, s:s}", "target", port, "published", port, "mode", mode));
+    }
+}
+
+static void
+add_pgpool(json_t *pgpool)
+{
+    EACH(port, is_set("PGPOOL_NETWORK_PORT") ? below(pgpool, "ports") : NULL)
+    {
+        if (same(fact(port, "published"), get_or_preset("PGPOOL_PORT"))) {
+            put(port, "target", get("PGPOOL_NETWORK_PORT"));
+        }
+    }
+    if (is_set("PGPOOL_NETWORK_PORT")) {
+        put(mapping_at(pgpool, "environment"), "PGPOOL_PORT", get("PGPOOL_NETWORK_PORT"));
+    }
+    add_port(pgpool, get_or("PGPOOL_READ_PORT", "0"), get_or("PGPOOL_PUBLISH_MODE", "ingress"));
+}
+
+static void
+join_network(json_t *service, const char *key)
+{
+    if (json_object_size(below(service, "networks")) > 0) {
+        (void)json_object_update_missing(below(service, "networks"), json_pack("{s:n}", key));
+        return;
+    }
+    for (size_t i = 0; i < json_array_size(below(service, "networks")); i++) {
+        if (same(text_at(below(service, "networks"), i), key)) {
+            return;
+        }
+    }
+    ADD(list_at(service, "networks"), key);
+}
+
+static void
+add_gateway(const struct deployment *d, json_t *stack, const char *kind)
+{
+    json_t *service = service_in(stack, kind);
+
+    if (same(kind, "pgbouncer")) {
+        add_port(service,
+                 get_or_preset("PGBOUNCER_SESSION_PORT"),
+                 get_or("PGBOUNCER_PUBLISH_MODE", "ingress"));
+    } else if (d->n_pgpools > 1 && !same(picture_text(service, "deploy.mode"), "global")) {
+        put(mapping_at(service, "deploy"), "replicas", format("%zu", d->n_pgpools));
+        (void)json_object_set_new(
+            mapping_at(service, "deploy.placement"), "max_replicas_per_node", json_integer(1));
+    }
+    if (same(kind, "pgpool")) {
+        add_pgpool(service);
+    }
+    EACH(config, same(kind, "haproxy") ? WORDS("haproxy", "haproxy_ca") : NULL)
+    {
+        json_t *entry = mapping_at(mapping_at(stack, "configs"), json_string_value(config));
+
+        (void)json_object_del(entry, "file");
+        (void)json_object_set_new(entry, "external", json_true());
+    }
+    for (char **name = items(listed("HAWSER_NETWORKS")); *name != NULL; name++) {
+        const char *key = format("other_%s", *name);
+
+        (void)json_object_set_new(mapping_at(stack, "networks"),
+                                  key,
+                                  json_pack("{s:b, s:s}", "external", true, "name", *name));
+        join_network(service, "default");
+        join_network(service, key);
+    }
+}
+
+/*
+ * The lists are labels of the services, and the variables are templates that name these labels.
+ * Swarm fills them in when it makes a task, and replaces no task for a label. So each new task has
+ * the present members, and the job `declare` tells them to the agents that run.
+ */
+static void
+add_live_variable(json_t *service, const char *name, const char *value)
+{
+    put(mapping_at(service, "environment"),
+        name,
+        format("{{index .Service.Labels \"hawser.%s\"}}", name));
+    put(mapping_at(service, "deploy.labels"), format("hawser.%s", name), value);
+}
+
+static void
+add_members(const struct deployment *d, json_t *service, bool is_agent)
+{
+    add_live_variable(service, "PRIMARY_IP", get("MEMBERS_PRIMARY_IP"));
+    add_live_variable(service, "REPLICAS_IP", get("MEMBERS_REPLICAS_IP"));
+    add_live_variable(service, "READER_IPS", get("READER_IPS"));
+    add_live_variable(service,
+                      "HA_CLUSTER_ID",
+                      image_knows(d, "HA_CLUSTER_ID") ? get_or("cluster_id", d->cluster_id) : "");
+    if (is_agent) {
+        add_live_variable(service, "WITNESS_IPS", get("WITNESS_IPS"));
+        add_live_variable(service, "HA_JOIN", image_knows(d, "HA_JOIN") ? d->only_joins : "");
+    }
+}
+
+/* Only agents get a second generation: they accept both, so gateways and the job can go from the
+ * old one to the new one in a single step. */
+static void
+add_other_generations(const struct deployment *d, json_t *stack, const char *service)
+{
+    for (const struct docker_secret *s = d->secret; s < d->secret + SECRETS; s++) {
+        if (*s->other != '\0' &&
+            swarm_find(below(service_in(stack, service), "secrets"), "target", s->file) != NULL) {
+            (void)mount(stack, service, "secret", s->other, format("%s.other", s->file));
+        }
+    }
+}
+
+/* A directory has the same path in a task as on its node. */
+static void
+add_repository(const struct deployment *d, json_t *database, const char *path, bool is_read_only)
+{
+    json_t *entry = json_pack("{s:s, s:b}", "type", "bind", "read_only", is_read_only);
+
+    if (*path == '/' &&
+        !names_contain("azure gcs sftp", fact(d->extras, "PGBACKREST_REPO1_TYPE"))) {
+        put(entry, "source", path);
+        put(entry, "target", path);
+        (void)json_array_append_new(list_at(database, "volumes"), entry);
+    }
+}
+
+static void
+add_database(const struct deployment *d, json_t *stack)
+{
+    json_t *database = service_in(stack, "database");
+
+    if (is_set("HAWSER_VOLUME")) {
+        put(mapping_at(stack, "volumes.database"), "name", volume_name());
+    }
+    if (is_set("HAWSER_MEMORY")) {
+        put(mapping_at(database, "deploy.resources.limits"),
+            "memory",
+            format("%lld", bytes_of(get("HAWSER_MEMORY"))));
+    }
+    if (is_set("HA_BACKUP")) {
+        add_port(database, get_or("HA_BACKUP_PORT", "8432"), "host");
+        add_repository(d, database, get("HA_BACKUP"), false);
+    }
+    if (!is("HA_RESTORE_FROM", get("HA_BACKUP"))) {
+        add_repository(d, database, get("HA_RESTORE_FROM"), true);
+    }
+}
+
+static void
+bound_log(json_t *service)
+{
+    json_t *options = mapping_at(service, "logging.options");
+
+    put(below(service, "logging"), "driver", "json-file");
+    put(options, "max-size", format("%lld", bytes_of(get("HAWSER_LOG_SIZE")) / LOG_FILES));
+    put(options, "max-file", format("%d", LOG_FILES));
+}
+
+json_t *
+stack_make(const struct deployment *d)
+{
+    const char *agents = d->has_witness ? "database witness" : "database";
+
+    /* Only a deployment by hand gives Docker these two as files. */
+    set_here("HAPROXY_CFG", "-");
+    set_here("HAPROXY_CA", "-");
+    set_here("HAPROXY_CFG_SUM",
+             sum_of(haproxy_configuration(), haproxy_ca(), strlen(haproxy_ca())));
+    json_t *stack = compose_merge(read_shipped_files(d), d->additions);
+
+    add_database(d, stack);
+    for (char **name = items(format("%s %s", agents, d->gateways)); *name != NULL; name++) {
+        const bool is_agent = names_contain(agents, *name);
+
+        /* Beside HAProxy, the service of Pgpool-II stays, without a task. */
+        add_members(d, service_in(stack, same(*name, "haproxy") ? "pgpool" : *name), is_agent);
+        if (is_agent) {
+            add_other_generations(d, stack, *name);
+        } else {
+            add_gateway(d, stack, *name);
+        }
+        if (is_set("HAWSER_LOG_SIZE")) {
+            bound_log(service_in(stack, *name));
+        }
+    }
+    return stack;
+}
+
+/* ---- the text ---- */
+
+static const char *
+order_of(const json_t *volume)
+{
+    return json_is_string(volume) ? json_string_value(volume)
+                                  : format("%s %s", fact(volume, "source"), fact(volume, "target"));
+}
+
+static int
+compare_volumes(const void *a, const void *b)
+{
+    return strcmp(order_of(*(json_t *const *)a), order_of(*(json_t *const *)b));
+}
+
+/* In another order than `docker service update` gives them, the next deployment would restart
+ * every task. */
+static void
+sort_volumes(json_t *volumes)
+{
+    json_t **all = elements(json_deep_copy(volumes));
+
+    qsort(all, json_array_size(volumes), sizeof(void *), compare_volumes);
+    for (size_t i = 0; all[i] != NULL; i++) {
+        (void)json_array_set(volumes, i, all[i]);
+    }
+}
+
+static const char *
+in_base64(const char *text, int (*convert)(unsigned char *, const unsigned char *, int))
+{
+    unsigned char *converted = calloc(2 * strlen(text) + 5, 1);
+
+    REQUIRE(converted != NULL, "memory");
+    return convert(converted, (const unsigned char *)text, (int)strlen(text)) < 0
+               ? ""
+               : (const char *)converted;
+}
+
+const char *
+stack_deployed_file(const json_t *service)
+{
+    return in_base64(fact(below(service, "Spec.Labels"), "hawser.file"), EVP_DecodeBlock);
+}
+
+/* These are labels, so that Swarm's way back takes them along. */
+static void
+add_plan(const struct deployment *d, const char *name, json_t *service)
+{
+    json_t *labels = mapping_at(service, "deploy.labels");
+
+    put(labels, "hawser.form", facts_form(compose_as_texts(service)));
+    if (same(name, "database")) {
+        put(labels, "hawser.file", in_base64(d->kept, EVP_EncodeBlock));
+    }
+    for (const struct image *image = d->images; image < d->images + d->n_images; image++) {
+        if (same(image->kind, name) && !image->is_of_registry) {
+            put(labels,
+                "hawser.image",
+                json_dumps(WORDS(image->name, image->reference, image->built, image->content),
+                           JSON_COMPACT));
+        }
+    }
+    if (names_contain(d->plan.goes_back, name)) {
+        put(mapping_at(service, "deploy.update_config"), "failure_action", "rollback");
+    }
+}
+
+/* JSON is YAML in which no text can be taken for a number or a boolean. */
+const char *
+stack_text(const struct deployment *d, const char *only)
+{
+    json_t *stack = stack_make(d);
+    json_t *services = json_copy(below(stack, "services"));
+    json_t *service;
+    const char *name;
+
+    json_object_foreach(services, name, service)
+    {
+        if (json_object_get(d->plan.mounts, name) != NULL) {
+            add_plan(d, name, service);
+        }
+        sort_volumes(below(service, "volumes"));
+        compose_give_types(service);
+        if (!same(only, "all") && !same(only, name)) {
+            (void)json_object_del(below(stack, "services"), name);
+        }
+    }
+    const char *text = json_dumps(stack, JSON_INDENT(2));
+
+    if (text == NULL) {
+        DIE("a variable has a value that is not UTF-8, which Docker would change; nothing was "
+            "changed");
+    }
+    return doubled(text, '$');
+}

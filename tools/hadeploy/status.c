@@ -1,0 +1,295 @@
+/*
+ * What the script goes by in the answer of `hactl status --json`.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/core/io/rules.h"
+#include "tools/hactl/common/picture.h"
+#include "tools/hactl/membership/members.h"
+#include "tools/hactl/membership/members_loss.h"
+#include "tools/hactl/output/progress.h"
+#include "tools/hactl/status/older.h"
+#include "tools/hadeploy/hadeploy.h"
+
+/* The addresses of one list of members that the other lacks. */
+static const char *
+lacking(const json_t *list, const json_t *other)
+{
+    const char *found = "";
+
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const char *address = picture_text(json_array_get(list, i), "address");
+        bool is_there = false;
+
+        for (size_t k = 0; k < json_array_size(other); k++) {
+            is_there |= strcmp(picture_text(json_array_get(other, k), "address"), address) == 0;
+        }
+        found = is_there ? found : format("%s %s", found, address);
+    }
+    return found;
+}
+
+/* The next step of a change of members. Agents before 0.3.0 do not name one. */
+static const char *
+changing(const json_t *status)
+{
+    const json_t *members = json_object_get(status, "members");
+    const json_t *declared = json_object_get(json_object_get(status, "declaration"), "members");
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "drift"), i, item)
+    {
+        if (picture_bool(item, "is_member_change")) {
+            return format(" %s: %s", picture_text(item, "name"), picture_text(item, "what"));
+        }
+    }
+    return format("%s%s", lacking(declared, members), lacking(members, declared));
+}
+
+const char *
+status_loss(const json_t *status)
+{
+    json_t *list = members_read_list(get("HA_MEMBERS"));
+    char *text = NULL;
+    size_t size;
+
+    if (list != NULL && picture_text(status, "cluster_id")[0] != 0) {
+        FILE *to = open_memstream(&text, &size);
+
+        REQUIRE(to != NULL, "memory");
+        members_say_loss(status, list, to);
+        (void)fclose(to);
+    }
+    return text;
+}
+
+bool
+status_ignores_restore(const json_t *status)
+{
+    EACH(item, json_object_get(status, "drift"))
+    {
+        if (picture_int(item, "rule") == RULE_RESTORE_IGNORED || older_says_restore_ignored(item)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const char *
+status_cluster(const json_t *status)
+{
+    return same(picture_text(status, "notice.code"), "two_clusters")
+               ? ""
+               : picture_text(status, "cluster_id");
+}
+
+const char *
+status_refusal_of_number(const json_t *status)
+{
+    const long long number = strtoll(get("HA_DECLARATION"), NULL, 10);
+    const long long recorded = picture_int(status, "declaration.number");
+
+    return number <= 0 || number >= recorded
+               ? NULL
+               : format("HA_DECLARATION=%lld: the cluster has recorded %lld, so this file is "
+                        "outdated, and the primary stays %s; allowed: the newest file, or a higher "
+                        "number",
+                        number,
+                        recorded,
+                        picture_head(status));
+}
+
+/* The edit after which the file names the primary that serves. */
+static const char *
+edit_to_keep(const json_t *status)
+{
+    const char *head = picture_head(status);
+    const char *name = picture_text(picture_member(status, head), "name");
+    const char *others = "";
+
+    if (is_set("POSTGRES_PRIMARY_NODE")) {
+        return format("set POSTGRES_PRIMARY_NODE=%s", *name != '\0' ? name : head);
+    }
+    for (char **a = items(format("%s %s", get("PRIMARY_IP"), get("REPLICAS_IP"))); *a != NULL;
+         a++) {
+        others = same(*a, head) ? others : with(others, ",", *a);
+    }
+    return format("set PRIMARY_IP=%s and REPLICAS_IP=%s", head, others);
+}
+
+static bool
+is_named(const json_t *member, const char *who)
+{
+    return same(picture_text(member, "address"), who) || same(picture_text(member, "name"), who);
+}
+
+/* Under HA_FAILOVER=auto, only a file that has changed since its deployment moves the primary. */
+static bool
+would_move_primary(const json_t *status)
+{
+    const char *wanted = get_or("POSTGRES_PRIMARY_NODE", get("PRIMARY_IP"));
+    const char *head = picture_head(status);
+    bool is_deployed =
+        is_named(picture_member(status, picture_text(status, "declaration.primary")), wanted);
+
+    EACH(item, json_object_get(status, "drift"))
+    {
+        is_deployed |= picture_bool(item, "is_undeployed") && is_named(item, wanted);
+    }
+    return *head != '\0' && *wanted != '\0' && !same(wanted, head) &&
+           !is_named(picture_member(status, head), wanted) &&
+           !(is_deployed && is("HA_FAILOVER", "auto") &&
+             same(picture_text(status, "declaration.failover"), "auto"));
+}
+
+/* Where the file and the cluster differ. The agents do not know the file's variables. */
+static void
+tell_file(const json_t *status)
+{
+    const char *refusal = status_refusal_of_number(status);
+
+    TELL("seen edit_to_keep=%s", edit_to_keep(status));
+    TELL("seen would_move_primary=%s", would_move_primary(status) ? "1" : "");
+    TELL("seen refusal_of_number=%s", refusal != NULL ? refusal : "");
+    for (char **key = items("failover sync"); *key != NULL; key++) {
+        const char *name = format("HA_%s", in_capitals(*key));
+        const char *in_force = picture_text(status, format("declaration.%s", *key));
+
+        if (*in_force != '\0' && !same(in_force, get_or_preset(name))) {
+            TELL("seen other_%s=%s=%s, but the cluster has %s. If that outlasts the update, a "
+                 "setting overrides the file: hactl settings unset %s",
+                 *key,
+                 name,
+                 get_or_preset(name),
+                 in_force,
+                 name);
+        }
+    }
+}
+
+/* The members of a kind besides the primary, with commas. */
+static const char *
+others(const json_t *status, bool wants_readers)
+{
+    const char *found = "";
+    const json_t *m;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "members"), i, m)
+    {
+        if (strcmp(picture_text(m, "kind"), "witness") != 0 &&
+            picture_bool(m, "is_reader") == wants_readers &&
+            strcmp(picture_text(m, "address"), picture_text(status, "holder")) != 0) {
+            found = format("%s%s%s", found, *found == '\0' ? "" : ",", picture_text(m, "address"));
+        }
+    }
+    return found;
+}
+
+static bool
+is_founding(const json_t *status)
+{
+    return picture_int(status, "reign.reign") == 1 && !picture_bool(status, "reign.is_opened");
+}
+
+/* The first primary may have hours of init scripts or of a copy before it, and a standby cluster
+ * may wait for its source to let it in. */
+static bool
+may_take_hours(const json_t *status)
+{
+    return (is_founding(status) && is("PRIMARY_IP", picture_text(status, "holder")) &&
+            *picture_text(status, "raft.leader") != '\0' &&
+            picture_bool(picture_member(status, get("PRIMARY_IP")), "is_fresh")) ||
+           (*picture_head(status) == '\0' && same(picture_text(status, "site.role"), "standby") &&
+            is("PRIMARY_IP", picture_text(status, "declaration.primary")));
+}
+
+/* Who the primary is, and what keeps PRIMARY_IP from being it. */
+static void
+tell_primary(const json_t *status)
+{
+    const json_t *wanted = picture_member(status, get("PRIMARY_IP"));
+    const json_t *holder = picture_member(status, picture_text(status, "holder"));
+    const json_t *declared = picture_member(status, picture_text(status, "declaration.primary"));
+    const char *head = picture_head(status);
+    const char *why = picture_text(status, "governor.why");
+
+    TELL("seen head=%s", head);
+    TELL("seen head_name=%s", picture_text(picture_member(status, head), "name"));
+    TELL("seen replicas=%s", others(status, false));
+    TELL("seen readers=%s", others(status, true));
+    TELL("seen number=%lld", (long long)picture_int(status, "declaration.number"));
+    TELL("seen why=%s", *why != '\0' && wanted != holder ? why : picture_text(wanted, "why"));
+    if (picture_text(status, "cluster_id")[0] == 0 &&
+        strcmp(picture_text(status, "notice.code"), "awaits_cluster") == 0) {
+        TELL("seen obstacle=the nodes are empty, and wait for the cluster that this stack has had");
+    }
+    if (wanted == NULL || picture_text(status, "cluster_id")[0] == 0) {
+        return;
+    }
+    if (declared == wanted && picture_int(status, "declaration.acted_generation") !=
+                                  picture_int(status, "declaration.generation")) {
+        TELL("seen is_moving=1");
+    }
+    if (!picture_bool(wanted, "is_fresh")) {
+        TELL("seen obstacle=it does not answer");
+    } else if (picture_text(status, "raft.leader")[0] == 0) {
+        TELL("seen obstacle=the agents have no majority");
+    } else if (wanted == holder) {
+        if (is_founding(status)) {
+            TELL("seen is_founder=1");
+        }
+    } else if (picture_bool(status, "is_paused")) {
+        TELL("seen obstacle=the cluster is paused");
+    } else if (*head == '\0' && json_object_get(status, "at_risk_bytes") != NULL) {
+        TELL("seen obstacle=it may lack commits of the lost primary");
+    } else if (*head == '\0' && !picture_bool(declared, "is_fresh")) {
+        TELL("seen obstacle=the declared primary is lost, and a repeated file starts no failover");
+    }
+}
+
+void
+tell_status(const json_t *status)
+{
+    const json_t *holder = picture_member(status, picture_text(status, "holder"));
+    const json_t *members = json_object_get(status, "members");
+    char progress[PROGRESS_TEXT_MAX];
+    const json_t *item;
+    size_t i;
+
+    for (char **path = items("cluster_id declaration.primary declaration.failover declaration.sync "
+                             "site.role restored restore.failure notice.code notice.command "
+                             "backups.job.kind backups.backup.last_good backups.drill.last_good "
+                             "readiness.awaits_replay_of readiness.text verdict.commits "
+                             "verdict.backup verdict.told");
+         *path != NULL;
+         path++) {
+        TELL("seen %s=%s", *path, picture_text(status, *path));
+    }
+    TELL("seen changing=%s", changing(status));
+    TELL("seen only_cluster=%s", status_cluster(status));
+    TELL("seen is_restore_ignored=%s", status_ignores_restore(status) ? "1" : "");
+    TELL("seen replay=%s",
+         picture_text(picture_member(status, picture_text(status, "readiness.awaits_replay_of")),
+                      "replay_lsn"));
+    TELL("seen may_take_hours=%s", may_take_hours(status) ? "1" : "");
+    tell_file(status);
+    tell_primary(status);
+    if (json_object_get(status, "restore") != NULL) {
+        TELL("seen progress=%s%s",
+             progress_text(holder, "clone_", progress) ? progress : "a backup is chosen",
+             picture_int(holder, "clone_percent") < 100 ? "" : "; its WAL is replayed");
+    }
+    json_array_foreach(members, i, item)
+    {
+        TELL("seen address.%s=%s", picture_text(item, "name"), picture_text(item, "address"));
+        if (picture_bool(item, "is_fresh")) {
+            TELL("seen answers.%s=1", picture_text(item, "address"));
+        }
+        if (picture_bool(item, "is_fresh") && picture_int(item, "rule") == RULE_INITDB_FAILS) {
+            TELL("seen initdb_failure=%s", picture_text(item, "why"));
+        }
+    }
+}

@@ -1,0 +1,224 @@
+/*
+ * The programs in the images say whether the variables are right, before anything is started. Only
+ * a task gets the value of a Docker secret, and only a node has its HA_TLS_DIR, so for those
+ * `haagent --check` runs as a service of one task.
+ */
+#include <string.h>
+
+#include "agent/config/config.h"
+#include "tools/hadeploy/deployment.h"
+
+#define NO_PASSWORD "POSTGRES_PASSWORD=only-for-the-check"
+#define TLS_DIR "/var/lib/hawser-tls"
+#define NOT_RUN 3 /* the exit status of try_in_task when no task has run */
+
+bool
+will_start(const struct deployment *d, const char *service)
+{
+    return names_contain(d->plan.restarts, service) || names_contain(d->plan.added, service);
+}
+
+/* These mean nothing or something else inside a container. connections.c warns of balancing. */
+static bool
+is_left_out(const char *name)
+{
+    for (const struct owners_file *f = OWNERS_FILES; f->variable != NULL; f++) {
+        if (same(f->variable, name)) {
+            return true;
+        }
+    }
+    return names_contain("POSTGRES_PRIMARY_NODE HA_TLS_DIR", name) ||
+           (same(name, "PGPOOL_LOAD_BALANCE") && is(name, "on"));
+}
+
+/* Docker takes the values from the script's environment, where `ps` does not show them. */
+static json_t *
+with_variables(json_t *words)
+{
+    size_t n;
+
+    ADD(words, "-e", format("NODE_IP=%s", get("PRIMARY_IP")), "-e", NO_PASSWORD);
+    for (const struct config_variable *v = config_variables(&n); n > 0; n--, v++) {
+        if (v->why_not == NULL && !is_left_out(v->name) && *get_or_preset(v->name) != '\0') {
+            ADD(words,
+                "-e",
+                is_set(v->name) ? v->name : format("%s=%s", v->name, get_or_preset(v->name)));
+        }
+    }
+    if (!is("HA_NODE_LABELS", "none")) {
+        ADD(words, "-e", "HA_NODE_LABELS");
+    }
+    return words;
+}
+
+static json_t *
+check_of_database(const struct deployment *d, const struct image *image)
+{
+    json_t *words =
+        with_variables(WORDS("check_database", image->here, format("%lld", least_memory(d))));
+    const json_t *value;
+    const char *name;
+
+    /* After a forced recovery the list may be too short for HA_SYNC, which HA_JOIN permits. */
+    if (picture_bool(d->status, "sync.is_suspended")) {
+        ADD(words, "-e", format("HA_JOIN=%s", d->only_joins));
+    }
+    (void)json_array_extend(words, d->for_check);
+    json_object_foreach(d->extras, name, value)
+    {
+        if (!matches(name, "^HA_")) {
+            ADD(words, "-e", format("%s=%s", name, fact(d->extras, name)));
+        }
+    }
+    return words;
+}
+
+static json_t *
+check_of_gateway(const struct image *image)
+{
+    json_t *words = with_variables(WORDS("check_gateway", image->here));
+
+    if (same(image->kind, "pgpool") && is_set("PGPOOL_NETWORK_PORT")) {
+        ADD(words, "-e", format("PGPOOL_PORT=%s", get("PGPOOL_NETWORK_PORT")));
+    }
+    if (same(image->kind, "pgpool") && is_set("PGPOOL_USERS_FILE")) {
+        ADD(words, "-e", "PGPOOL_USERS_FILE=/dev/stdin");
+    }
+    return words;
+}
+
+/* Each complaint gets the line of the first variable that it names. */
+static void
+pass_on(const struct outcome *answer)
+{
+    for (char **line = lines_of(answer->text); *line != NULL; line++) {
+        TELL("print %s", *line);
+    }
+    for (char **line = lines_of(answer->complaint); *line != NULL; line++) {
+        const char *place = "";
+
+        for (const char *at = *line; *at != '\0' && *place == '\0';) {
+            const size_t len = strspn(at, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_");
+
+            place = place_of_variable(format("%.*s", (int)len, at));
+            at += len > 0 ? len : 1;
+        }
+        TELL("complain %s%s", *place != '\0' ? format("hawser: %s: ", place) : "", *line);
+    }
+}
+
+void
+trials_of_variables(const struct deployment *d)
+{
+    TELL("doing checking the settings and the nodes");
+    for (const struct image *image = d->images; image < d->images + d->n_images; image++) {
+        if (!image_demand(image) || same(image->kind, "haproxy")) {
+            continue;
+        }
+        const struct outcome answer =
+            ask(format("variables.%s", image->kind),
+                image == d->images ? check_of_database(d, image) : check_of_gateway(image));
+
+        pass_on(&answer);
+        if (answer.status > 0) {
+            TELL("fault %s would not start",
+                 image == d->images            ? "the databases"
+                 : same(image->kind, "pgpool") ? "the gateway"
+                                               : "PgBouncer");
+        }
+    }
+}
+
+/* The task plays the member with that address. */
+static void
+try_in_task(const char *subject, const char *address, const char *image, json_t *options)
+{
+    const char *key = sum_of(subject, "", 0);
+    json_t *words =
+        WORDS("try_in_task", format("%.4s", key), "--env", format("NODE_IP=%s", address));
+
+    for (char **name = items(MEMBERS); *name != NULL; name++) {
+        ADD(words, "--env", format("%s=%s", *name, get(*name)));
+    }
+    (void)json_array_extend(words, options);
+    ADD(words, image, "/usr/sbin/haagent", "--check");
+    const struct outcome answer = ask(format("trial.%s", key), words);
+
+    if (answer.status == NOT_RUN) {
+        TELL("say note: %s: not checked, because no task ran there", subject);
+    } else if (answer.status > 0) {
+        TELL("fault %s: %s%s", subject, answer.text, answer.complaint);
+    }
+}
+
+static void
+try_here(const struct deployment *d, const char *subject, json_t *options)
+{
+    ADD(options, "--constraint", format("node.id==%s", picture_text(d->engine, "node")));
+    try_in_task(subject, get("PRIMARY_IP"), d->images[0].here, options);
+}
+
+static void
+try_secrets(const struct deployment *d)
+{
+    json_t *options = WORDS("--env", format("HA_LEGACY_SECRETS=%s", get("HA_LEGACY_SECRETS")));
+    bool has_new_one = false;
+
+    for (const struct docker_secret *s = d->secret; s < d->secret + SECRETS; s++) {
+        has_new_one |= !is(s->variable, s->used);
+        ADD(options,
+            "--secret",
+            format("source=%s,target=%s,mode=0400", get(s->variable), s->file));
+        ADD(options, "--env", format("%s_FILE=/run/secrets/%s", s->of_agent, s->file));
+    }
+    if (has_new_one) {
+        try_here(d, "the secrets", options);
+    }
+}
+
+static void
+try_certificates(const struct deployment *d, const json_t *node)
+{
+    json_t *options = WORDS(
+        "--constraint", format("node.hostname==%s", node_name_of(node)), "--env", NO_PASSWORD);
+    const char *files = "CA ca.crt CERT tls.crt KEY tls.key";
+
+    if (names_contain(listed(DATABASES), node_address(node))) {
+        files = format("%s POSTGRES_CERT postgres.crt POSTGRES_KEY postgres.key", files);
+    } else if (!d->has_witness || !names_contain(get("WITNESS_IPS"), node_address(node))) {
+        return;
+    }
+    ADD(options,
+        "--mount",
+        format("type=bind,source=%s/node,target=" TLS_DIR ",readonly", get("HA_TLS_DIR")));
+    for (char **pair = items(files); *pair != NULL; pair += 2) {
+        ADD(options, "--env", format("HA_TLS_%s_FILE=" TLS_DIR "/%s", pair[0], pair[1]));
+    }
+    try_in_task(format("HA_TLS_DIR=%s on %s", get("HA_TLS_DIR"), node_name_of(node)),
+                node_address(node),
+                d->images[0].reference,
+                options);
+}
+
+/* A deployment tries only what is new or restarts, because it must not wait for a lost node. */
+void
+trials_in_tasks(const struct deployment *d)
+{
+    const bool tries_all = is("verb", "check") || will_start(d, "database");
+
+    try_secrets(d);
+    if (is_set("NOTIFY_SECRET") && tries_all) {
+        try_here(d,
+                 format("NOTIFY_SECRET=%s", get("NOTIFY_SECRET")),
+                 WORDS("--env",
+                       NO_PASSWORD,
+                       "--env",
+                       "HA_NOTIFY_FILE=/run/secrets/notify",
+                       "--secret",
+                       format("source=%s,target=notify,mode=0400", get("NOTIFY_SECRET"))));
+    }
+    EACH(node, is_set("HA_TLS_DIR") && tries_all ? d->swarm.nodes : NULL)
+    {
+        try_certificates(d, node);
+    }
+}

@@ -1,0 +1,190 @@
+/*
+ * What the databases' image has, before and after a deployment, and whether that fits the data. The
+ * agents notice the same, but only when the update has reached them.
+ */
+#include <string.h>
+
+#include "tools/hadeploy/deployment.h"
+
+/* Lines of NAME=value. The libraries are those that sort text. */
+#define DESCRIBE                                                                                   \
+    "set -- $(ls -v /usr/lib/postgresql/*/bin/postgres)\n"                                         \
+    "for last; do all=\"${all:-} $($last --version | cut -d ' ' -f 3)\"; done\n"                   \
+    "echo data=$(cat \"$PGDATA/PG_VERSION\" 2>/dev/null)\n"                                        \
+    "echo servers=${all# }\n"                                                                      \
+    "echo libraries=$(getconf GNU_LIBC_VERSION) $(ldd $last | grep -o 'libicui18n[.a-z0-9]*' | "   \
+    "head -n 1)\n"                                                                                 \
+    "echo EXTENSIONS=$(dpkg-query -W -f '${db:Status-Status} ${Package}\\n' "                      \
+    "'postgresql-[0-9]*-*' 2>/dev/null | sed -n '/-jit/d; s/^installed //p')\n"                    \
+    "echo LOCALES=$(sed -n '/^en_US.UTF-8/d; s/^\\([a-z][^ ]*\\) .*/\\1/p' /etc/locale.gen)\n"     \
+    "[ ! -e ${last%/bin/*}/lib/llvmjit.so ] || echo JIT=on\n"
+
+static json_t *
+described(const char *key, json_t *words)
+{
+    json_t *facts = json_object();
+
+    ADD(words, "sh", "-c", DESCRIBE);
+    const struct outcome answer = ask(key, words);
+
+    for (char **line = lines_of(answer.text); *line != NULL; line++) {
+        const char *name = strsep(line, "=");
+
+        put(facts, name, *line != NULL ? *line : "");
+    }
+    return answer.status == 0 ? facts : NULL;
+}
+
+static json_t *
+describe_image(const char *key, const char *reference)
+{
+    return described(key, WORDS("docker", "run", "--rm", "--network", "none", reference));
+}
+
+static const char *
+build_arguments(const json_t *image, const json_t *facts)
+{
+    const char *base = image_label(image, "base.name");
+    const char *all = *base != '\0' ? format(" --build-arg BASE=%s", base) : "";
+
+    for (char **name = items("EXTENSIONS LOCALES JIT"); *name != NULL; name++) {
+        if (*fact(facts, *name) != '\0') {
+            all = format("%s --build-arg %s='%s'", all, *name, fact(facts, *name));
+        }
+    }
+    return all;
+}
+
+static void
+check_data(const struct image *image, const json_t *had, const json_t *wanted)
+{
+    const char *before = fact(had, "libraries");
+    const char *after = fact(wanted, "libraries");
+
+    if (!matches(fact(wanted, "servers"), format("(^| )%s[^0-9]", fact(had, "data")))) {
+        TELL("fault %s=%s: the data are of PostgreSQL %s, which this image lacks; allowed: an "
+             "image with that major (docs/install/images.md). If the running stack has this tag, "
+             "build it again now: a task that restarts would not start. docs/guide/upgrades.md "
+             "describes the upgrade to another major",
+             image->variable,
+             image->name,
+             fact(had, "data"));
+    } else if (!same(before, after) && is_set("new_collations")) {
+        TELL("say note: %s becomes %s: after the update, type hactl reindex", before, after);
+    } else if (!same(before, after)) {
+        TELL("fault %s=%s has %s, the running databases have %s: text may sort differently, and "
+             "indexes would give wrong answers. Keep the former Debian release; or stop all "
+             "writers, deploy with --new-collations, and then type hactl reindex "
+             "(docs/install/images.md)",
+             image->variable,
+             image->name,
+             after,
+             before);
+    }
+}
+
+/* Release files that were made with other arguments have the same names. */
+static void
+check_arguments(const json_t *former, const json_t *had, const json_t *wanted, bool is_refused)
+{
+    const char *lacking = "";
+
+    for (char **list = items("EXTENSIONS LOCALES"); *list != NULL; list++) {
+        for (char **name = items(fact(had, *list)); *name != NULL; name++) {
+            lacking =
+                names_contain(fact(wanted, *list), *name) ? lacking : with(lacking, ", ", *name);
+        }
+    }
+    if (*lacking != '\0') {
+        TELL("%s the new image lacks %s, which the databases have now. These release files would "
+             "have that: tools/make-release images%s. If nothing uses it, --force goes on",
+             is_refused ? "fault" : "warn",
+             lacking,
+             build_arguments(former, had));
+    }
+}
+
+static const char *
+or_unknown(const char *text)
+{
+    return *text != '\0' ? text : "unknown";
+}
+
+void
+versions_check(const struct deployment *d)
+{
+    const struct image *image = &d->images[0];
+    const json_t *container = container_of(d, "database");
+    const json_t *former = container;
+    const json_t *had = NULL;
+
+    if (image->here == NULL || !is_ours(d, "database") ||
+        (container != NULL
+             ? same(picture_text(container, "Image"), picture_text(image->local, "Id"))
+             : !names_contain(d->plan.new_images, "database"))) {
+        return;
+    }
+    if (container != NULL) {
+        had = described("before", WORDS("docker", "exec", picture_text(container, "Id")));
+    } else {
+        former = image_inspect(
+            "running",
+            picture_text(service_of(d, "database"), "Spec.TaskTemplate.ContainerSpec.Image"));
+        had = former != NULL ? describe_image("before", picture_text(former, "Id")) : NULL;
+    }
+    const json_t *wanted = describe_image("after", image->here);
+
+    await_answers();
+    /* A task that is ending, or has no data yet, says nothing; a deployment may be its repair. */
+    if (*fact(had, "data") != '\0') {
+        check_data(image, had, wanted);
+    }
+    if (names_contain(d->plan.new_images, "database")) {
+        const bool is_unnamed =
+            is_set("updates") || (same(image->had.name, image->name) && !image->is_of_registry);
+
+        check_arguments(former, had, wanted, is_unnamed && is_set("head") && !is_set("force"));
+        put(d->plan.changes,
+            format("Hawser: %s -> %s",
+                   or_unknown(image_label(former, "version")),
+                   or_unknown(image_label(image->local, "version"))),
+            "");
+        put(d->plan.changes,
+            format("PostgreSQL: %s -> %s",
+                   or_unknown(fact(had, "servers")),
+                   or_unknown(fact(wanted, "servers"))),
+            "");
+    }
+}
+
+void
+versions_name_left_behind(const struct deployment *d)
+{
+    for (const struct image *image = d->images; image < d->images + d->n_images; image++) {
+        const char *of_release = get(format("image_of_%s", image->kind));
+
+        if (!is_set("has_release") || image->here == NULL || same(image->name, of_release) ||
+            same(image->kind, "haproxy") ||
+            !image_is_older(image->local,
+                            image_inspect(format("release.%s", image->kind), of_release))) {
+            continue;
+        }
+        const char *cure = format("This takes theirs: %s", me("update"));
+
+        if (!image_is_of_a_release(image)) {
+            cure = format(
+                "Build it again in a clone of this release, and then type %s: docker build "
+                "--no-cache --pull --target %s%s -t %s .%s",
+                me("update"),
+                image->kind,
+                build_arguments(image->local,
+                                image == d->images ? describe_image("after", image->here) : NULL),
+                image->name,
+                image->is_of_registry ? format(" && docker push %s", image->name) : "");
+        }
+        TELL("warn %s=%s is older than these release files, and gets NONE of their fixes. %s",
+             image->variable,
+             image->name,
+             cure);
+    }
+}
