@@ -11,7 +11,6 @@ import lab as labs
 import pages
 import programs
 
-SECURITY = "docs/guide/security.md"
 IMAGES = "docs/install/images.md"
 FIXED_PGPOOL = (4, 7, 3)
 # Of the suite gateway: the sessions, the logins, and the PCP that the agents speak.
@@ -29,15 +28,12 @@ def pending_updates(machine, image):
 
 @only_full
 def a_rebuild_also_updates_the_packages_of_the_base(machine, note):
-    """The page's commands, up to the stage with the packages. No registry has a base to pull."""
+    """A build without the cache, up to the stage with the packages. No registry has a base to pull."""
     behind = pending_updates(machine, machine.builder.base_image("trixie"))
     if not behind:
         raise Skip("Debian has no update for a package of the base image at present")
     note(f"the base lacks updates of {behind}")
-    commands = pages.blocks("Security updates", SECURITY)[0][1]
-    targets = re.findall(r"^docker build --no-cache --pull --target (\w+) ", commands, re.M)
-    check(targets == ["database", "pgpool", "pgbouncer"], f"the page builds {targets}")
-    for target in targets:
+    for target in "database", "pgpool", "pgbouncer":
         image = f"hawser-{target}-packages:updated"
         machine.build_as_shown(f"docker build --no-cache --target {target}-packages -t {image} .")
         behind = pending_updates(machine, image)

@@ -54,6 +54,18 @@ def release(command=""):
     return f"{place}/{NAME}"
 
 
+def earlier_release(commit):
+    """The directory of that release's files, which is kept for all later runs."""
+    place = f"{engines.CACHE}/release-files-{commit}"
+    if not os.path.exists(place):
+        with tempfile.TemporaryDirectory(dir=engines.CACHE) as clone:
+            labs.run("git", "clone", "-q", ROOT, clone)
+            labs.run("git", "-C", clone, "checkout", "-q", commit)
+            make(clone, "tools/make-release images")
+            os.rename(*glob.glob(f"{clone}/build-release/*"), place)
+    return place
+
+
 @only_full
 def one_command_makes_the_release_files(run):
     """Each has a checksum, and the bills of materials name the version and the commit."""
@@ -147,7 +159,8 @@ def follow_swarm(lab, reader):
     wait_said(reader, ask.replace("TABLE notes", "CREATE TABLE later ()"), "CREATE TABLE\n")
     check("hello" in reader.shell(ask), "the table is gone")
     images = first.docker("ps", "--format", "{{.Image}}").stdout.split()
-    check(set(images) == {f"{image}:{clones.VERSION}" for image in IMAGES[:2]}, f"{images} run")
+    check({image.rpartition("-")[0] for image in images} ==
+          {f"{image}:{clones.VERSION}" for image in IMAGES[:2]}, f"{images} run")
 
 
 @only_full

@@ -130,14 +130,12 @@ def an_image_is_built_anew_and_deployed(stack, _note, _is_full):
     start_over(stack)
     stack.reader.shell("deploy/hawser deploy --wait")
     stack.create_ledger()
-    stack.reader.open("A minor version", pages.UPGRADES)
-    build, deploy = stack.reader.next_block("").splitlines()
-    stack.builder.wait_build(pages.build(stack.builder, build.replace(" --pull", ""),
-                                         stack.build_args, tag="years"), 1800)
+    build = "docker build --no-cache --target database -t hawser-database:NEW ."
+    stack.builder.wait_build(pages.build(stack.builder, build, stack.build_args, tag="years"), 1800)
     stack.lab.load(stack.builder.run_dir, "hawser-database:NEW", name="anew")
     writers = stack.write(threads=1, pause_ms=100)
     writers.wait_acks(labs.boottime_ns())
-    update(stack, deploy, HAWSER_DATABASE_IMAGE="hawser-database:NEW")
+    update(stack, HAWSER_DATABASE_IMAGE="hawser-database:NEW")
     writers.wait_acks(labs.boottime_ns())
     writers.finish()
 

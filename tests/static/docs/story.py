@@ -28,6 +28,7 @@ PARTS = {
         "swarm/a_drained_node_leaves_and_comes_back",
     ],
     ("docs/guide/upgrades.md", "A minor version"): [
+        "packages/a_stack_of_the_last_release_is_updated_taken_back_and_patched",
         "swarm/an_image_is_built_anew_and_deployed",
         "swarm/an_image_is_rolled_out_with_hand_over",
         "swarm/a_broken_image_stops_at_one_task_and_is_rolled_back",
