@@ -219,6 +219,8 @@ struct pulse {
     struct pulse_room room;
     struct pulse_directory directory;
     struct pulse_sessions sessions;
+
+    uint64_t written_lsn; /* by the WAL receiver, also of WAL that the standby had before */
 };
 
 /* The byte with which the agent asks for a beat. */

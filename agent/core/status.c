@@ -18,6 +18,7 @@
 #include "agent/core/view/effects.h"
 #include "agent/core/view/promise.h"
 #include "agent/core/view/readers.h"
+#include "agent/core/view/server.h"
 #include "agent/core/view/tags.h"
 #include "agent/core/wal/rules_digest.h"
 #include "agent/core/wal/rules_torn.h"
@@ -231,6 +232,7 @@ fill_rest(struct core *core, struct status *st)
     st->declared = declare_digest(core);
     st->is_fresh_by_env = core->config.is_fresh_by_env;
     st->keeps_old_major = upgrade_room_keeps_old(core);
+    st->is_working = server_is_working(core);
     st->backup_sum = core->config.backup_sum;
     cascade_say(core, st);
     st->readers_lsn = slots_of_readers_lsn(core);

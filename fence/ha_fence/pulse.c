@@ -122,6 +122,7 @@ look_at_receiver(struct pulse *p)
         memcpy(p->sender_host, WalRcv->sender_host, sizeof p->sender_host - 1);
     }
     SpinLockRelease(&WalRcv->mutex);
+    p->written_lsn = GetWalRcvWriteRecPtr();
     p->receiver = p->receiver_pid == 0                        ? PULSE_RECEIVER_NONE
                   : is_connected && state == WALRCV_STREAMING ? PULSE_RECEIVER_STREAMING
                   : is_connected && state == WALRCV_WAITING   ? PULSE_RECEIVER_WAITING

@@ -80,6 +80,11 @@ agent_json(const struct picture *p)
     (void)json_object_set_new(o, "secrets_rotating", rotating_json(p->view->secrets_rotating));
     put_text_or_null(o, "secrets_fault", p->view->secrets_fault);
     put_u64(o, "log_lost", p->view->log_lost);
+    if (core->restart.machine.state != RESTART_NONE) {
+        put_bool(o, "is_restarting", true);
+    } else if (core->restart.has_succeeded) {
+        put_bool(o, "has_restarted", true);
+    }
     if (p->view->audit_problem != NULL) {
         put_text(o, "audit_problem", p->view->audit_problem);
     }
@@ -430,11 +435,13 @@ json_t *
 api_readiness_json(const struct picture *p)
 {
     json_t *o = json_object();
+    const struct member *late = core_delaying_handover(p->view->core);
     struct readiness r;
 
     core_readiness(p->view->core, &r);
     put_bool(o, "is_ready", r.is_ready);
     put_text(o, "text", r.text);
+    put_text_or_null(o, "awaits_replay_of", late == NULL ? NULL : late->address);
     if (r.is_ready) {
         put_text_or_null(o, "successor", picture_address(p, r.successor));
         put_bool(o, "needs_operator", r.needs_operator);

@@ -12,6 +12,7 @@
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/upgrade/governor_level.h"
 #include "base/level.h"
+#include "base/lsn.h"
 #include "base/require.h"
 #include "store/state/sync.h"
 #include "store/state/voters.h"
@@ -152,6 +153,43 @@ wait_or_repair(const struct facts *f, const char *member, const char *text)
         (unsigned)(since_s / 60 % 60),
         (unsigned)(since_s % 60));
     STEP(f, ACTION_REPAIR, member, "%s the log of %s, and restart its agent", lead, member);
+}
+
+/* The member's own words, unless its status has figures. */
+static void
+wait_for_work(const struct facts *f, const char *address, const struct status *st)
+{
+    const struct pg_facts *pg = &st->pg;
+    char how_far[ADVICE_TEXT_MAX] = "";
+
+    if (pg->run != PG_RUN_UP && pg->clone_total_bytes != 0) {
+        SAY(how_far,
+            "it has copied %llu of %llu MB",
+            (unsigned long long)(pg->clone_done_bytes >> 20),
+            (unsigned long long)(pg->clone_total_bytes >> 20));
+    } else if (pg->run == PG_RUN_UP && pg->is_streaming) {
+        SAY(how_far, "it receives its last WAL segment again");
+    } else if (pg->run == PG_RUN_UP && pg->is_in_recovery) {
+        const uint64_t end_lsn = st->stored_lsn > pg->lsn ? st->stored_lsn : pg->lsn;
+        char at[LSN_TEXT_MAX];
+
+        lsn_format(pg->replay_lsn, at);
+        SAY(how_far, "it replays WAL at %s", at);
+        if (end_lsn > pg->replay_lsn) {
+            SAY(how_far,
+                ", with %llu MB left",
+                (unsigned long long)((end_lsn - pg->replay_lsn) >> 20));
+        }
+    } else {
+        SAY(how_far, "%s", st->why);
+    }
+    STEP(f,
+         ACTION_WAIT,
+         NULL,
+         "%s for %s: %s",
+         f->out->n_steps == 0 ? "Wait" : ", or wait",
+         address,
+         how_far);
 }
 
 /* From here, a machine that is off looks like one that is cut off. */
@@ -502,6 +540,29 @@ explain_outage(const struct facts *f)
     }
 }
 
+/* The end of a member's work may end the outage without any loss, so no command is offered before.
+ * That does not hold where a fit standby lacks only an operator's word. */
+static bool
+advise_patience(const struct facts *f)
+{
+    const bool needs_word = !f->is_holder_here && f->successor != NULL &&
+                            (f->rule == RULE_PRIMARY_LOST || f->rule == RULE_NOT_A_MEMBER);
+    const struct candidate *worker = NULL;
+
+    for (const struct candidate *c = f->list; c < f->list + f->n; c++) {
+        if (c->is_fresh && c->status->is_working && (member_votes(c->member) || c == f->named) &&
+            (worker == NULL || c->member->id == f->core->state.holder)) {
+            worker = c;
+        }
+    }
+    if (worker == NULL || needs_word || is_stalled(f) || f->core->state.sysid == 0) {
+        return false;
+    }
+    start_absent(f);
+    wait_for_work(f, worker->member->address, worker->status);
+    return true;
+}
+
 static void
 advise_outage(const struct facts *f, bool is_restoring)
 {
@@ -533,7 +594,7 @@ advise_outage(const struct facts *f, bool is_restoring)
             s->declaration.failover != FAILOVER_AUTO) {
             type(f, AND_THEN, ACTION_SWITCHOVER, f->successor->member->address);
         }
-    } else if (!advise_full_disk(f) && !advise_holder(f, is_restoring)) {
+    } else if (!advise_full_disk(f) && !advise_holder(f, is_restoring) && !advise_patience(f)) {
         advise_by_rule(f);
     }
     if (out->n_steps == 0) {
@@ -608,8 +669,8 @@ find_idle_standby(const struct picture *p)
         const bool streams = m->status.pg.run == PG_RUN_UP && m->status.pg.is_streaming;
 
         if (m->is_fresh && m->kind == MEMBER_DATABASE && m != p->leader &&
-            (!streams || rule == RULE_REPLAY_PAUSED || rule == RULE_REPLAY_DELAYED ||
-             rule == RULE_REPLAY_BLOCKED)) {
+            (!streams || m->status.is_working || rule == RULE_REPLAY_PAUSED ||
+             rule == RULE_REPLAY_DELAYED || rule == RULE_REPLAY_BLOCKED)) {
             return m;
         }
     }
@@ -628,10 +689,13 @@ advise_commits(const struct facts *f, const struct picture_member *primary)
     if (out->n_absent > 0) {
         SAY(out->why, "; no answer from %s", f->absent);
         start_absent(f);
-    } else if (idle != NULL) {
-        STEP(f, ACTION_REPAIR, idle->address, "Fix that on %s", idle->address);
-    } else {
+    } else if (idle == NULL) {
         STEP(f, ACTION_REPAIR, NULL, "Add a standby that has no tag nosync");
+    } else if (!idle->status.is_working) {
+        STEP(f, ACTION_REPAIR, idle->address, "Fix that on %s", idle->address);
+    }
+    if (idle != NULL && idle->status.is_working && !is_stalled(f)) {
+        wait_for_work(f, idle->address, &idle->status);
     }
     if (idle != NULL) {
         SAY(out->why, "; %s: %s", idle->address, idle->status.why);

@@ -61,7 +61,8 @@ watch_standby(struct core *core, size_t slot, const struct status *st)
     const struct pg_facts *pg = &st->pg;
     const uint64_t sum = pg->lsn + pg->replay_lsn + pg->clone_done_bytes;
     const bool streams = pg->is_streaming && strcmp(pg->upstream, core->config.address) == 0;
-    const bool moves = sum != u->standbys[slot].sum || (streams && pg->lsn >= core->pg.lsn);
+    const bool moves =
+        sum != u->standbys[slot].sum || (streams && (pg->lsn >= core->pg.lsn || st->is_working));
 
     u->standbys[slot].sum = sum;
     if (moves && (streams || pg->clone_total_bytes != 0)) {

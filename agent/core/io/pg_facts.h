@@ -182,6 +182,8 @@ struct pg_facts {
     /* Of the own server only; the status message has no place for them: */
     uint64_t work;            /* grows while the processes of an operation do something */
     uint64_t checkpoint_work; /* grows while the checkpointer writes for a planned stop */
+    /* A new stream begins at the start of a segment: how far it is while below `lsn`; else 0. */
+    uint64_t refetched_lsn;
     bool waits_for_wal;    /* a standby that is starting has replayed all, and that is not enough */
     bool is_held;          /* replay has paused: a setting is lower than the primary's was */
     bool has_unread_wal;   /* delayed or held since its start: it may have WAL beyond `lsn` */

@@ -20,7 +20,7 @@ enum pg_op {
     PG_OP_COUNT,
 };
 
-/* A checkpoint that is not over by then is waited for no longer; it goes on by itself. */
+/* A checkpoint that writes nothing for so long is waited for no longer; it goes on by itself. */
 #define PG_CHECKPOINT_MS 120000
 
 #endif

@@ -239,6 +239,17 @@ candidate_delaying_commits(const struct core *core,
     return sync_needs_standby(s) && n_close < sync_count_wanted(s) ? late : NULL;
 }
 
+const struct member *
+core_delaying_handover(const struct core *core)
+{
+    struct candidate list[HA_MEMBER_SLOTS];
+    const size_t n = candidates_list(core, list);
+    const struct candidate *to = candidate_first(core, list, n, OCCASION_SWITCHOVER);
+    const struct candidate *late = candidate_delaying_commits(core, list, n, to, true);
+
+    return late == NULL ? NULL : late->member;
+}
+
 const char *
 core_why_unfit(const struct core *core, uint64_t id)
 {

@@ -124,6 +124,9 @@ const struct candidate *candidate_delaying_commits(const struct core *core,
                                                    const struct candidate *to,
                                                    bool is_planned);
 
+/* The same for the successor of a primary that is stopped now. */
+const struct member *core_delaying_handover(const struct core *core);
+
 /* Why that member could not take the reign over now, as far as this one knows; NULL = it could. */
 const char *core_why_unfit(const struct core *core, uint64_t id);
 

@@ -241,6 +241,9 @@ governor_keep_or_hand_over(struct core *core,
                                                : candidate_why_not_close(core, holder, to);
 
     obstacle = obstacle != NULL ? obstacle : why_slots_wait(core, holder, to);
+    if (obstacle == NULL && candidate_delaying_commits(core, list, n, to, false) != NULL) {
+        obstacle = "commits would wait for a standby's replay";
+    }
     if (obstacle != NULL) {
         governor_explain(core, fx, RULE_SWITCHOVER_WAITS, to->member->address, obstacle);
         return;

@@ -300,6 +300,8 @@ handover_step(struct core *core, struct effect_list *fx)
                        ? server_checkpoint_is_overdue(core, fx)
                        : core->status.is_leaving && for_ms > CHECKPOINT_SICK_MS) {
             stop_serving(core, fx);
+        } else if (!core->status.is_leaving) {
+            server_excuse_writing(core, &core->handover.machine);
         }
         break;
     case HANDOVER_STOP:

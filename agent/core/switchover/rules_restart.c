@@ -58,6 +58,7 @@ finish(struct core *core, struct effect_list *fx, int rc, enum reason reason, co
     if (core->restart.machine.state != RESTART_NONE) {
         move(core, fx, RESTART_NONE);
     }
+    core->restart.has_succeeded = rc == HA_OK;
     effect_log(fx, LOG_LEVEL_INFO, 0, "restart", "%s", rc == HA_OK ? "PostgreSQL is back" : text);
     if (!core->restart.is_stop_only) {
         effect_reply_text(fx, core->restart.token, rc, reason, text);
@@ -293,5 +294,7 @@ restart_step(struct core *core, struct effect_list *fx)
         await_replay(core, fx);
     } else if (core->restart.machine.state == RESTART_QUIET) {
         stop_when_quiet(core, fx);
+    } else {
+        server_excuse_progress(core, &core->restart.machine);
     }
 }

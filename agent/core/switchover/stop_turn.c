@@ -89,16 +89,6 @@ await_more_signals(const struct core *core, const struct others *others)
                : NULL;
 }
 
-static bool
-would_commits_wait(const struct core *core)
-{
-    struct candidate list[HA_MEMBER_SLOTS];
-    const size_t n = candidates_list(core, list);
-    const struct candidate *to = candidate_first(core, list, n, OCCASION_SWITCHOVER);
-
-    return candidate_delaying_commits(core, list, n, to, true) != NULL;
-}
-
 /* Why a cluster that goes on running cannot spare this member, or NULL. */
 static const char *
 why_needed(const struct core *core, const struct others *others)
@@ -121,7 +111,7 @@ why_needed(const struct core *core, const struct others *others)
         if (lacks_successors(others, 1U + s->sync_count)) {
             return "too few standbys stream for a switchover";
         }
-        if (would_commits_wait(core)) {
+        if (core_delaying_handover(core) != NULL) {
             return "commits would wait for a standby's replay";
         }
         if (others->n_successors > 0 && others->n_with_slots == 0) {

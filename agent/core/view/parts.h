@@ -84,6 +84,7 @@ struct restart {
     uint64_t token;        /* of the operator who waits */
     uint64_t reload_token; /* the same, of a reload */
     bool is_stop_only;     /* for an upgrade: nobody waits, and it ends with the stop */
+    bool has_succeeded;    /* the last restart */
 };
 
 /* Shutdown was requested. */
@@ -192,6 +193,7 @@ struct server {
     uint64_t progress;        /* as it was seen last */
     uint64_t checkpoint_work; /* likewise */
     struct mono written_at;   /* the checkpointer was last seen to write */
+    struct mono works_until;  /* its last progress counts until then */
     uint32_t n_still;         /* so many in a row were ended because they made none */
     bool is_killing;
     bool is_page_revoked; /* since a kill: the next server needs it live again */

@@ -13,6 +13,8 @@
 #define DOUBLINGS_MAX 6
 #define STOP_GOES_ON_MS 40000 /* later progress does not count: a session may spin for ever */
 #define CHECKPOINT_STILL_MS 5000
+#define WORKING_MS 10000 /* after the last progress */
+#define BACKLOG_BYTES (UINT64_C(1) << 20)
 
 /* Since the signal. The stack and systemd's unit give 120 s, and a kill and a handover follow. */
 #define GRACE_CHECKPOINT_MS 75000
@@ -39,7 +41,7 @@ static const struct machine_row ROWS[] = {
     /* Longer than PostgreSQL by default waits for readers whose snapshots are in its way. */
     [PG_OP_PROMOTE] = MACHINE_WAITS("promote", GOES_ON(PG_OP_PROMOTE), WAITS_FOR_OPERATION, 40000, SERVER_ENDING),
     /* agent/postgres gives these two up before; the server stays. */
-    [PG_OP_CHECKPOINT] = MACHINE_WAITS("checkpoint", DONE | MACHINE_BIT(PG_OP_STOP_FAST), WAITS_FOR_OPERATION, PG_CHECKPOINT_MS + 5000, PG_OP_NONE),
+    [PG_OP_CHECKPOINT] = MACHINE_WAITS("checkpoint", GOES_ON(PG_OP_CHECKPOINT) | MACHINE_BIT(PG_OP_STOP_FAST), WAITS_FOR_OPERATION, PG_CHECKPOINT_MS + 5000, PG_OP_NONE),
     [PG_OP_RELOAD] = MACHINE_WAITS("reload", DONE, WAITS_FOR_OPERATION, 10000, PG_OP_NONE),
     /* A checkpoint came before; who waits longer is served by recovery. */
     [PG_OP_STOP_FAST] = MACHINE_WAITS("stop", GOES_ON(PG_OP_STOP_FAST), WAITS_FOR_OPERATION, 20000, SERVER_ENDING),
@@ -85,7 +87,7 @@ progress_of(const struct core *core)
     if (core->pg.run == PG_RUN_STARTING && core->pg.waits_for_wal) {
         return 0;
     }
-    return core->pg.replay_lsn + core->pg.clone_done_bytes + core->pg.work;
+    return core->pg.replay_lsn + core->pg.refetched_lsn + core->pg.clone_done_bytes + core->pg.work;
 }
 
 /* A question has its whole time at once. A stop has nothing to do after its checkpoint. */
@@ -132,6 +134,37 @@ server_checkpoint_is_overdue(const struct core *core, struct effect_list *fx)
     return true;
 }
 
+/* A standby has work to do before it can receive new WAL. */
+static bool
+is_catching_up(const struct pg_facts *pg)
+{
+    if (pg->run != PG_RUN_UP || !pg->is_in_recovery || pg->replay != PG_REPLAY_RUNS) {
+        return false;
+    }
+    return pg->is_streaming ? pg->refetched_lsn != 0
+                            : pg->is_reading_wal || pg->lsn > pg->replay_lsn + BACKLOG_BYTES;
+}
+
+/* Attempts that fail one after the other make progress too, and lead nowhere. */
+bool
+server_is_working(const struct core *core)
+{
+    const bool is_retry = core->server.op != PG_OP_NONE &&
+                          (core->server.start_failures != 0 || core->rebuild.failures != 0);
+
+    return mono_before(core->now, core->server.works_until) && !is_retry &&
+           !core->server.is_killing;
+}
+
+void
+server_excuse_progress(const struct core *core, struct machine *machine)
+{
+    if (core->server.op != PG_OP_NONE && server_is_working(core) &&
+        mono_before(machine->since, core->server.machine.since)) {
+        machine_excuse(machine, mono_sub(core->server.machine.since, machine->since));
+    }
+}
+
 void
 server_watch(struct core *core, struct effect_list *fx)
 {
@@ -144,8 +177,13 @@ server_watch(struct core *core, struct effect_list *fx)
         core->server.written_at = core->now;
     }
     if ((progress != core->server.progress && does_progress_count(core, op)) ||
-        (has_written && op == PG_OP_STOP_FAST)) {
+        (has_written && (op == PG_OP_STOP_FAST || op == PG_OP_CHECKPOINT))) {
         move(core, fx, op);
+        core->server.works_until = mono_add(core->now, WORKING_MS);
+    } else if (op == PG_OP_NONE && !is_catching_up(&core->pg)) {
+        core->server.works_until = (struct mono){0};
+    } else if (op == PG_OP_NONE && progress != core->server.progress) {
+        core->server.works_until = mono_add(core->now, WORKING_MS);
     }
     core->server.progress = progress;
     core->server.checkpoint_work = core->pg.checkpoint_work;

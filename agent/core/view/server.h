@@ -19,6 +19,12 @@ void server_watch(struct core *core, struct effect_list *fx);
 /* The time of that machine's state begins again whenever the checkpointer writes. */
 void server_excuse_writing(const struct core *core, struct machine *machine);
 
+/* The same for any progress of the operation in flight. */
+void server_excuse_progress(const struct core *core, struct machine *machine);
+
+/* An operation, or a standby on its way to new WAL, has made progress in the last seconds. */
+bool server_is_working(const struct core *core);
+
 /* True, with a line in the log, if an agent that stops can wait no longer for its checkpoint. */
 bool server_checkpoint_is_overdue(const struct core *core, struct effect_list *fx);
 

@@ -64,9 +64,10 @@ wait_for_checkpoint(struct pg_job *job)
         if (strcmp(pg_answer_get(answer, 0, 0), pg_answer_get(answer, 0, 1)) == 0) {
             return HA_OK;
         }
+        /* A failure would lead to a base backup, which waits for the same checkpoint. */
         if (clock_ms() > until_ms) {
             return err_set(&job->err,
-                           HA_ETIMEOUT,
+                           HA_EREFUSED,
                            "%s made no checkpoint since its promotion in 60 s",
                            job->from);
         }

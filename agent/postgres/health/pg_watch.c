@@ -121,6 +121,7 @@ facts_of_standby(struct postgres *pg, const struct pulse *p, struct pg_facts *f)
     f->is_replay_at_end = p->replay == PULSE_REPLAY_AT_END;
     f->replay_lsn = p->replayed_lsn;
     f->lsn = p->received_lsn > p->replayed_lsn ? p->received_lsn : p->replayed_lsn;
+    f->refetched_lsn = f->is_streaming && p->written_lsn < f->lsn ? p->written_lsn : 0;
     pg->watch->is_end_known |= p->received_lsn != 0 || p->replay == PULSE_REPLAY_AT_END;
     f->is_reading_wal = !pg->watch->is_end_known;
     f->has_unread_wal =

@@ -12,6 +12,7 @@
 #include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_job.h"
+#include "agent/postgres/sql/pg_query.h"
 #include "base/system/beat_timers.h"
 #include "base/system/proc.h"
 #include "base/system/small_file.h"
@@ -142,6 +143,9 @@ on_timer(uv_timer_t *timer)
     }
     if (server != NULL && (pg->op.type == PG_OP_CHECKPOINT || pg->op.type == PG_OP_STOP_FAST)) {
         watch_checkpointer(pg->work, find_checkpointer((pid_t)pg_child_pid(server), guardian));
+    }
+    if (pg->work->n_writing != pg->facts.checkpoint_work) {
+        pg_session_extend(pg->op.session);
     }
     if (tool != NULL) {
         sum += work_below((int)pg_child_pid(tool), 0, guardian, most);

@@ -242,6 +242,14 @@ on_deadline(uv_timer_t *timer)
                  s->phase == PHASE_CONNECTING ? "no connection in time" : "no answer in time");
 }
 
+void
+pg_session_extend(struct pg_session *s)
+{
+    if (s != NULL && s->phase == PHASE_ASKING) {
+        (void)uv_timer_start(s->timer, on_deadline, s->timeout_ms, 0);
+    }
+}
+
 static void
 question_send(struct pg_session *s)
 {

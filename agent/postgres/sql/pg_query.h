@@ -79,6 +79,9 @@ int pg_session_ask(struct pg_session *session,
                    pg_answer_fn done,
                    void *data);
 
+/* The time of the question under way begins again. `session` may be NULL. */
+void pg_session_extend(struct pg_session *session);
+
 bool pg_session_is_busy(const struct pg_session *session);
 /* It has a connection that waits for a question. */
 bool pg_session_is_open(const struct pg_session *session);

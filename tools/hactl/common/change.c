@@ -44,6 +44,17 @@ change_restart_clock(struct change *ch)
     ch->begun_ms = client_now_ms();
 }
 
+void
+change_follow_work(struct change *ch, const json_t *member)
+{
+    const int64_t until_ms = client_now_ms() + TIMEOUT_MS;
+
+    if (ch->context->options.timeout_ms == 0 && until_ms > ch->until_ms &&
+        picture_bool(member, "is_fresh") && picture_bool(member, "is_working")) {
+        ch->until_ms = until_ms;
+    }
+}
+
 bool
 change_asks(const struct context *c)
 {
@@ -316,6 +327,8 @@ change_wait_open(struct change *ch, const char *primary, bool or_any)
                 ch->insists_after = 0;
             }
             picture_reason(&answers, best, ch->text, sizeof ch->text);
+            change_follow_work(ch, picture_member(best, primary));
+            change_follow_work(ch, picture_member(best, picture_head(best)));
         }
         answers_free(&answers);
         if (is_open) {

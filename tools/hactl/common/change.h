@@ -28,6 +28,9 @@ enum exit_status change_init(struct change *ch, struct context *c);
 /* An operator took some time: the cluster gets all of --timeout again. */
 void change_restart_clock(struct change *ch);
 
+/* Without --timeout, the time begins again while that member's work makes progress. */
+void change_follow_work(struct change *ch, const json_t *member);
+
 /* True when a deed waits for a yes: at a terminal, and without --force. */
 bool change_asks(const struct context *c);
 

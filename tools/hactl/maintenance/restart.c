@@ -87,6 +87,7 @@ judge(struct rolling *r, const json_t *picture)
         if (!is_live_database(m)) {
             continue;
         }
+        change_follow_work(ch, m);
         if (picture_int(m, "settings.rule") == RULE_SETTINGS_SET_ASIDE ||
             picture_int(m, "rule") == RULE_SETTING_REFUSED) {
             change_note(
@@ -157,6 +158,29 @@ wait_for_replay(struct rolling *r, const char *address)
 
 /* --- one restart --- */
 
+/* A request lasts a minute at most, but the agent goes on while the restart makes progress. */
+static enum exit_status
+post_restart(struct change *ch, const json_t *conditions)
+{
+    struct polling polling = {.change = ch, .every_ms = LOOK_AGAIN_MS, .is_open_ended = true};
+    enum exit_status status = change_post(ch, "/hawser/restart", conditions);
+    const json_t *picture;
+
+    if (ch->http_status != 504) {
+        return status;
+    }
+    do {
+        picture = picture_best(polling_ask_all(&polling, "/hawser/status"));
+    } while (picture_bool(picture, "agent.is_restarting") && polling_again(&polling));
+    if (picture_bool(picture, "agent.has_restarted")) {
+        ch->may_take_effect = false;
+        ch->reason = REASON_NONE;
+        status = EXIT_YES;
+    }
+    polling_end(&polling);
+    return status;
+}
+
 /* The agent answers when its server is up again. A long checkpoint outlasts the request, not the
  * restart: then the end of the pending settings shows it. */
 static enum exit_status
@@ -169,7 +193,7 @@ restart_spoken_to(struct rolling *r, const char *address)
 
     r->ch.until_ms = begun_ms + r->step_ms;
     do {
-        status = change_post(&r->ch, "/hawser/restart", NULL);
+        status = post_restart(&r->ch, NULL);
     } while (status == EXIT_REFUSED && polling_again(&polling));
     if (status != EXIT_UNREACHABLE) {
         return status == EXIT_YES ? wait_for_rest(r) : status;
@@ -421,7 +445,7 @@ restart_selected(struct rolling *r, const struct selection *members, const json_
         }
         change_restart_clock(ch);
         selection_speak_to(ch, &members->at[i]);
-        status = change_post(ch, "/hawser/restart", conditions);
+        status = post_restart(ch, conditions);
         if (ch->http_status == 412) {
             status = node_report(
                 ch, &members->at[i], EXIT_YES, "not restarted: it does not meet the conditions");
