@@ -21,6 +21,7 @@ static const struct {
     {"HA_DIVERGED", "auto", DOCUMENT_AGENT, 7},
     {"hawser.machine_percent", NULL, DOCUMENT_POSTGRES, 7},
     {"hawser.sizing", NULL, DOCUMENT_POSTGRES, 7},
+    {"HA_DIVERGED", "acknowledged", DOCUMENT_AGENT, 9},
 };
 
 static uint8_t

@@ -15,6 +15,7 @@ enum pg_diverged_choice {
     PG_DIVERGED_WAL,
     PG_DIVERGED_DATA,
     PG_DIVERGED_AUTO,
+    PG_DIVERGED_ACKNOWLEDGED,
 };
 
 struct pg_variables {

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/core/bootstrap/rules_rebuild.h"
+#include "agent/core/replication/rejoin.h"
 #include "agent/core/replication/rules_sync.h"
 #include "agent/core/view/readers.h"
 #include "agent/log/log.h"
@@ -212,6 +213,8 @@ run_pg(struct agent *agent, const struct effect *e)
                                primary != NULL &&
                                    primary->status.n_sync < agent->core.state.sync_count);
         pg_diverged_set_started_by_hand(agent->postgres, rebuild_has_run_by_hand(&agent->core));
+        pg_diverged_set_lossless(agent->postgres,
+                                 rejoin_has_only_unconfirmed(&agent->core.state, &agent->core.pg));
         pg_diverged_set_fork(agent->postgres, agent->core.durable.parted_lsn);
     }
     if (agent->postgres != NULL && e->pg.op == PG_OP_PROMOTE) {

@@ -180,6 +180,19 @@ end_guard(void)
     }
 }
 
+/* A commit record does not say that its client was told before any standby had it. A message in the
+ * same transaction says so to tools/habackup/commits.c. Autovacuum tells nobody. */
+static void
+mark_unwaited_commit(void)
+{
+    const bool waits = synchronous_commit >= SYNCHRONOUS_COMMIT_REMOTE_FLUSH && !fence_is_off;
+
+    if (!waits && XactLastRecEnd != InvalidXLogRecPtr && MyBackendType != B_AUTOVAC_WORKER &&
+        (standbys_are_promised() || standbys_are_defined())) {
+        (void)fence_newest_insert();
+    }
+}
+
 /* The record is written: from here on nothing may fail, only stay silent. */
 static void
 after_commit(XLogRecPtr end, bool is_commit)
@@ -217,6 +230,7 @@ fence_xact(XactEvent event, void *arg)
         if (has_xid) {
             fence_require();
             guard_wait();
+            mark_unwaited_commit();
         }
         wrote_wal = XactLastRecEnd != InvalidXLogRecPtr;
         break;

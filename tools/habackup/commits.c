@@ -21,6 +21,7 @@
 /* Marks among the relations of a running transaction. */
 #define CANARY "canary"
 #define PREPARED "prepared"
+#define UNWAITED "unwaited"
 
 struct record {
     char manager[32];
@@ -170,8 +171,12 @@ take_end(struct commits *c, struct record *r)
     }
     (void)sscanf(r->what, "%*[A-Z]_PREPARED %11[0-9]", r->xid);
     json_t *changes = end_transaction(c, r->xid, r->what);
+    /* The mark follows the changes, so it is in any WAL that shows one of them. */
+    const bool is_marked = json_object_del(changes, UNWAITED) == 0;
     const bool is_canary = json_object_del(changes, CANARY) == 0 && json_object_size(changes) == 0;
     const bool is_counted = json_object_del(changes, PREPARED) == 0;
+    const bool has_waited =
+        !is_marked && json_object_size(changes) > 0 && text_begins(r->what, "COMMIT ");
 
     note_removed_files(changes, r->what);
     if (c->record_lsn < c->from_lsn) {
@@ -183,6 +188,7 @@ take_end(struct commits *c, struct record *r)
         note(changes_of(c, r->xid), PREPARED);
     } else if (is_commit && !is_canary && !is_counted) {
         count(c, r, "commit", changes);
+        c->n_waited += has_waited;
     }
     json_decref(changes);
 }
@@ -246,8 +252,12 @@ take_record(struct commits *c, const char *line)
     } else if (strcmp(r.manager, "LogicalMessage") == 0 && is_canary_message(r.what)) {
         note(changes_of(c, r.xid), CANARY);
     } else if (strcmp(r.manager, "LogicalMessage") == 0 && is_canary_record(r.what)) {
-        c->canary_lsn = c->record_lsn;
-        c->restart_lsn = 0;
+        if (strcmp(r.xid, "0") != 0) {
+            note(changes_of(c, r.xid), UNWAITED); /* fence/ha_fence/commit.c */
+        } else {
+            c->canary_lsn = c->record_lsn;
+            c->restart_lsn = 0;
+        }
     } else if (strcmp(r.manager, "XLOG") == 0 && text_begins(r.what, "CHECKPOINT_SHUTDOWN")) {
         c->restart_lsn = c->restart_lsn != 0 ? c->restart_lsn : c->record_lsn;
     } else if (text_begins(r.manager, "Heap") && strcmp(r.xid, "0") != 0) {

@@ -21,7 +21,8 @@
 struct commits {
     uint64_t from_lsn; /* earlier records only tell what the later commits have changed */
     uint64_t n;
-    uint32_t digest; /* of all of them */
+    uint64_t n_waited; /* of them, those that are known to have waited for the standbys */
+    uint32_t digest;   /* of all of them */
     char first_time[COMMITS_TIME_MAX];
     char last_time[COMMITS_TIME_MAX];
     uint64_t last_lsn;    /* of the last commit */

@@ -33,6 +33,7 @@ struct keeping {
     bool has_data;   /* the case is not saved without the data directory */
     bool wants_data; /* the data directory is added where there is room */
     bool is_urgent;
+    bool is_lossless; /* the cluster has every commit that standbys have confirmed */
     struct err why_no_data;
     char id[9];
     uint64_t wal_bytes;
@@ -312,6 +313,22 @@ remove_part(const struct keeping *k, const char *part)
     (void)rmdir(path);
 }
 
+/* A server that was started by hand may have acknowledged anything after that start. */
+static bool
+is_of_failover(const struct keeping *k)
+{
+    return k->fork.timeline < k->fork.next_timeline && !k->has_gaps &&
+           (k->commits.restart_lsn == 0 || k->commits.restart_lsn > k->commits.last_lsn);
+}
+
+/* The canary's record shows that the server had the module which marks the other commits. */
+static bool
+was_nobody_told(const struct keeping *k)
+{
+    return k->is_lossless && is_of_failover(k) && k->commits.canary_lsn != 0 &&
+           k->commits.n_waited == k->commits.n;
+}
+
 /* No failure here holds up the rejoin: the case then says why it has only WAL. */
 static void
 add_data(struct keeping *k)
@@ -321,6 +338,8 @@ add_data(struct keeping *k)
     (void)cases_path(k->task, k->id, "data", dir);
     if (!k->wants_data) {
         (void)err_set(&k->why_no_data, HA_EREFUSED, "that needs HA_DIVERGED=data or auto");
+    } else if (was_nobody_told(k)) {
+        (void)err_set(&k->why_no_data, HA_EREFUSED, "no client was told of these commits");
     } else if (check_spare_room(k, &k->why_no_data) != HA_OK ||
                copy_data(k->task->pgdata, dir, &k->data_bytes, &k->why_no_data) != HA_OK) {
         remove_part(k, "data");
@@ -344,10 +363,6 @@ summary_of(const struct keeping *k, const char *obstacle)
     if (f->next_timeline != 0 && f->timeline < newest) {
         pg_segment_name(f->next_timeline, f->lsn, f->segment_bytes, successor);
     }
-    /* A server that was started by hand may have acknowledged anything after that start. */
-    const bool is_of_failover =
-        f->timeline < f->next_timeline && !k->has_gaps &&
-        (k->commits.restart_lsn == 0 || k->commits.restart_lsn > k->commits.last_lsn);
 
     /* clang-format off */
     return json_pack("{s:s, s:I, s:s, s:s, s:I, s:b, s:s, s:s, s:I, s:I, s:b, s:s?, s:s, s:b, s:s?,"
@@ -359,7 +374,7 @@ summary_of(const struct keeping *k, const char *obstacle)
                      "is_saved", obstacle == NULL, "obstacle", obstacle,
                      "archive_after", successor, "is_archived", false,
                      "why_no_data", k->why_no_data.code == HA_OK ? NULL : k->why_no_data.text,
-                     "is_of_failover", is_of_failover);
+                     "is_of_failover", is_of_failover(k));
     /* clang-format on */
 }
 
@@ -466,7 +481,8 @@ keep_diverged(const struct task *task, struct err *said)
     struct keeping k = {.task = task,
                         .has_data = strcmp(mode, "data") == 0,
                         .wants_data = strcmp(mode, "wal") != 0,
-                        .is_urgent = strcmp(mode, "urgent") == 0};
+                        .is_urgent = strcmp(mode, "urgent") == 0,
+                        .is_lossless = strcmp(task->arguments[1], "lossless") == 0};
     uint64_t most_lsn = UINT64_MAX;
     uint64_t seen_lsn = UINT64_MAX;
     int rc = strcmp(task->arguments[1], "by-hand") == 0 ? find_start_by_hand(task, &most_lsn, said)

@@ -56,4 +56,7 @@ def _later_settings(agent: str) -> frozenset[str]:
 
 def without_later_settings(agent: str, values: dict[str, str]) -> dict[str, str]:
     """A release's new installation lacks the starting settings that came after it."""
-    return {name: value for name, value in values.items() if name not in _later_settings(agent)}
+    later = _later_settings(agent)
+    if "HA_STATEMENT_RESERVE" in later and values.get("HA_DIVERGED") == "acknowledged":
+        later |= {"HA_DIVERGED"}  # only the value is as new as that variable
+    return {name: value for name, value in values.items() if name not in later}

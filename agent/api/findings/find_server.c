@@ -5,6 +5,7 @@
 
 #include "agent/api/findings/finders.h"
 #include "agent/core/lease/short_lease.h"
+#include "agent/core/replication/rejoin.h"
 #include "agent/core/replication/sound.h"
 #include "agent/core/view/damage.h"
 #include "base/level.h"
@@ -237,24 +238,6 @@ find_lost_slots(const struct finder *f)
     }
 }
 
-/* An appointment needs no consent only if it keeps each acknowledged commit. A force or an accept
- * leaves a row without a holder, and another site's history replaces ours without any row. */
-static bool
-were_unacknowledged(const struct state *s, const struct pg_diverged_facts *d)
-{
-    const struct reign_row *row = state_timeline(s, d->first_timeline);
-
-    if (row == NULL || s->level < LEVEL_CONSENT || s->site.changes != 0 || state_is_following(s)) {
-        return false;
-    }
-    while (++row < s->history + s->n_history && row->consent == CONSENT_NONE && row->holder != 0) {
-        if (row->timeline > d->last_timeline) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* What a silent member has kept is still there, so its last status counts. */
 void
 find_diverged(const struct finder *f)
@@ -269,7 +252,8 @@ find_diverged(const struct finder *f)
         if (s->cluster_id == 0 || !m->is_known || d->n_cases == 0) {
             continue;
         }
-        const bool is_harmless = were_unacknowledged(s, d);
+        const bool is_harmless =
+            rejoin_were_left_without_loss(s, d->first_timeline, d->last_timeline);
         json_t *finding = finding_warn(
             f,
             m->address,

@@ -33,8 +33,7 @@ has_advanced(const struct status *st, struct furthest *most)
 
     most->wal = sum > most->wal ? sum : most->wal;
     most->copied = pg->clone_done_bytes > most->copied ? pg->clone_done_bytes : most->copied;
-    return is_further || st->rule == RULE_REPLAYING_AT_START ||
-           (st->rule == RULE_REWINDING && st->is_working);
+    return is_further || st->rule == RULE_REPLAYING_AT_START || st->is_working;
 }
 
 void

@@ -2,7 +2,7 @@
  * standstill.h - how long writes have waited without any progress.
  *
  * Rules and servers may go round in a circle, so only WAL and copies that get further than before
- * count as progress.
+ * count as progress, and work that has not failed before.
  *
  * Pure.
  */

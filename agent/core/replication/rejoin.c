@@ -4,6 +4,7 @@
  * record, so data are either a prefix of the cluster's history or they are not.
  */
 #include "agent/core/replication/rejoin.h"
+#include "base/level.h"
 #include "base/require.h"
 
 #include <stddef.h>
@@ -212,4 +213,31 @@ rejoin_shared_lsn(const struct state *s, const struct pg_facts *pg)
     const uint64_t own = is_recorded ? rejoin_lsn(pg) : pg->fork_lsn;
 
     return next != NULL && next->fork_lsn < own ? next->fork_lsn : own;
+}
+
+/* An appointment needs no consent only if it keeps each acknowledged commit. A force or an accept
+ * leaves a row without a holder, and another site's history replaces ours without any row. */
+bool
+rejoin_were_left_without_loss(const struct state *s,
+                              uint32_t first_timeline,
+                              uint32_t last_timeline)
+{
+    const struct reign_row *row = state_timeline(s, first_timeline);
+
+    if (row == NULL || s->level < LEVEL_CONSENT || s->site.changes != 0 || state_is_following(s)) {
+        return false;
+    }
+    while (++row < s->history + s->n_history && row->consent == CONSENT_NONE && row->holder != 0) {
+        if (row->timeline > last_timeline) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool
+rejoin_has_only_unconfirmed(const struct state *s, const struct pg_facts *pg)
+{
+    return s->level >= LEVEL_CONFIRMED && pg->sysid == s->sysid &&
+           rejoin_were_left_without_loss(s, pg->control_timeline, s->timeline - 1);
 }

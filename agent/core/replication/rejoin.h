@@ -51,4 +51,12 @@ bool rejoin_was_reset(const struct state *s, const struct pg_facts *pg);
  * itself is on record, for then all that came after it are. */
 const struct reign_row *rejoin_next_reign(const struct state *s, uint32_t t);
 
+/* The successors of these timelines have kept every commit that had waited for its standbys. */
+bool rejoin_were_left_without_loss(const struct state *s,
+                                   uint32_t first_timeline,
+                                   uint32_t last_timeline);
+
+/* The same for all timelines since that of these stopped data. */
+bool rejoin_has_only_unconfirmed(const struct state *s, const struct pg_facts *pg);
+
 #endif

@@ -28,6 +28,7 @@
 struct pg_diverged {
     bool was_started_by_hand;
     bool is_urgent;
+    bool is_lossless;
     uint64_t fork_lsn; /* the data have left the cluster's history by then; 0 = not known */
 };
 
@@ -186,7 +187,7 @@ make_directory(const struct postgres *pg, const char *path)
 static const char *
 mode_argument(const struct postgres *pg, bool is_urgent)
 {
-    if (pg->config.variables.diverged == PG_DIVERGED_AUTO) {
+    if (pg->config.variables.diverged >= PG_DIVERGED_AUTO) {
         return is_urgent ? "urgent" : "auto";
     }
     return pg->config.variables.diverged == PG_DIVERGED_DATA ? "data" : "wal";
@@ -213,7 +214,8 @@ run_habackup(struct pg_job *job,
         "--timeline", pg_job_format(job, "%u", source->timeline), "--history", file,
         "--limit", pg_job_format(job, "%llu", (unsigned long long)c->variables.diverged_max),
         "--lsn", source->lsn, "diverged-keep", mode_argument(pg, how->is_urgent),
-        how->was_started_by_hand ? "by-hand" : "by-history", fork, NULL};
+        how->was_started_by_hand ? "by-hand" : how->is_lossless ? "lossless" : "by-history",
+        fork, NULL};
     /* clang-format on */
 
     lsn_format(how->fork_lsn, fork);
@@ -262,6 +264,8 @@ pg_diverged_keep(struct pg_job *job, struct pg_source *source)
         history = pg_job_format(job, "%s", pg_answer_get(&job->answer, 0, 1));
     }
     TRY(pg_shared_find_fork(job, source, history, &seen_lsn));
+    how.is_lossless &= pg->config.variables.diverged == PG_DIVERGED_ACKNOWLEDGED &&
+                       how.fork_lsn == 0 && !source->has_other_wal;
     how.fork_lsn = how.fork_lsn != 0 && how.fork_lsn < seen_lsn ? how.fork_lsn : seen_lsn;
     if (pg->config.variables.diverged != PG_DIVERGED_OFF) {
         TRY(run_habackup(job, source, &how, history));
@@ -286,6 +290,12 @@ void
 pg_diverged_set_urgent(struct postgres *pg, bool is_urgent)
 {
     pg->diverged->is_urgent = is_urgent;
+}
+
+void
+pg_diverged_set_lossless(struct postgres *pg, bool is_lossless)
+{
+    pg->diverged->is_lossless = is_lossless;
 }
 
 int

@@ -30,6 +30,9 @@ void pg_diverged_set_fork(struct postgres *pg, uint64_t lsn);
 /* Before a rewind or a copy: the primary's commits wait until this member streams. */
 void pg_diverged_set_urgent(struct postgres *pg, bool is_urgent);
 
+/* Before a rewind or a copy: see rejoin_has_only_unconfirmed(). */
+void pg_diverged_set_lossless(struct postgres *pg, bool is_lossless);
+
 /* A step of a rewind or a copy, right after pg_source_identify(). HA_OK: the data may be replaced,
  * and source->is_diverged_kept is set. */
 int pg_diverged_keep(struct pg_job *job, struct pg_source *source) HA_MUST_CHECK;
