@@ -25,6 +25,15 @@ def signal_until_gone(process, number, every_s):
             process.kill(number)
 
 
+def seen_by(node, path):
+    """A node may have a disk that the host does not see."""
+    return f"/proc/{node.init.pid}/root{path}"
+
+
+def append(node, name, text):
+    plain.append(seen_by(node, f"{node.pgdata}/{name}"), text)
+
+
 class ByHandLab(plain.PlainLab):
     def __init__(self, directory, like):
         """`like`: the running cluster whose certificates it takes."""
@@ -32,21 +41,38 @@ class ByHandLab(plain.PlainLab):
         self.like = like
         self.postmasters = {}
 
-    def start(self):
-        first = self.nodes[0]
-        for node, model in zip(self.nodes, self.like.nodes):
-            node.power_on()
-            node.log = f"{node.dir}/data/log"
-            key = f"{node.dir}/data/server.pem"
-            labs.write_private(key, model.exec("cat", "/run/hawser/tls/server.pem").stdout)
-            shutil.chown(key, "postgres")
-            shutil.chown(f"{node.dir}/data", "postgres")
-        plain.tool(first, "initdb", "-E", "UTF8", "--locale=C.UTF-8", first.pgdata)
-        plain.append(f"{first.pgdata}/postgresql.conf", SETTINGS)
-        plain.append(f"{first.pgdata}/pg_hba.conf", "host all,replication all all scram-sha-256\n")
+    def give_certificate(self, node):
+        key = seen_by(node, f"{node.dir}/data/server.pem")
+        model = self.like.node(node.name)
+        labs.write_private(key, model.exec("cat", "/run/hawser/tls/server.pem").stdout)
+        shutil.chown(key, "postgres")
+        shutil.chown(os.path.dirname(key), "postgres")
+
+    @staticmethod
+    def configure(node, more=""):
+        append(node, "postgresql.conf", SETTINGS + more)
+        append(node, "pg_hba.conf", "host all,replication all all scram-sha-256\n")
+
+    def start_first(self, first):
         self.start_server(first)
         plain.tool(first, "psql", input=f"ALTER ROLE postgres PASSWORD $p${labs.PASSWORD}$p$;"
                    "CREATE ROLE replicator SUPERUSER LOGIN PASSWORD 'replicator'")
+
+    def demand_quorum(self):
+        self.wait_healthy()
+        for node in self.nodes:
+            node.sql("ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (*)'",
+                     "SELECT pg_reload_conf()")
+
+    def start(self):
+        first = self.nodes[0]
+        for node in self.nodes:
+            node.power_on()
+            node.log = f"{node.dir}/data/log"
+            self.give_certificate(node)
+        plain.tool(first, "initdb", "-E", "UTF8", "--locale=C.UTF-8", first.pgdata)
+        self.configure(first)
+        self.start_first(first)
         for node in self.nodes[1:]:
             plain.tool(node, "pg_basebackup", "-d", self.conninfo(first), "-c", "fast", "-D",
                        node.pgdata)
@@ -58,9 +84,8 @@ class ByHandLab(plain.PlainLab):
         return f"host={primary.ip} user=replicator password=replicator dbname=postgres"
 
     def point(self, node, primary):
-        plain.append(f"{node.pgdata}/standby.signal", "")
-        plain.append(f"{node.pgdata}/postgresql.auto.conf",
-                     f"primary_conninfo = '{self.conninfo(primary)}'\n")
+        append(node, "standby.signal", "")
+        append(node, "postgresql.auto.conf", f"primary_conninfo = '{self.conninfo(primary)}'\n")
 
     def wait_ready(self):
         primary = self.wait_healthy()
@@ -74,7 +99,7 @@ class ByHandLab(plain.PlainLab):
     def promote(self, node, startup):
         """What pg_promote() does. Recovery may go to sleep for wal_retrieve_retry_interval after it
         has noticed that, so its process is woken until it has ended."""
-        plain.append(f"{node.pgdata}/promote", "")
+        append(node, "promote", "")
         self.postmasters[node].kill(signal.SIGUSR1)
         signal_until_gone(startup, signal.SIGUSR2, WAKE_S)
 

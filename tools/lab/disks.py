@@ -8,6 +8,7 @@ import contextlib
 import fcntl
 import os
 import struct
+import tempfile
 from pathlib import Path
 from typing import Any
 
@@ -17,10 +18,26 @@ from waiting import LabError, wait_for
 SHUTDOWN = 0x8004587D  # XFS_IOC_GOINGDOWN, which ext4 has too
 WITHOUT_LOG_FLUSH = 2
 DISK_BYTES = 2 << 30  # sparse
+LOOP_ADD, LOOP_REMOVE = 0x4C80, 0x4C81
+OWN_LOOPS = range(1000, 1100)  # far above those that the kernel hands out
+THROTTLES = [Path(f"/sys/fs/cgroup/blkio/blkio.throttle.{way}_bps_device")
+             for way in ("read", "write")]
 
 
 def are_available() -> bool:
     return os.path.exists("/dev/loop-control")
+
+
+def can_be_paced() -> bool:
+    """Only version 1 of control groups can limit a device for all who use it."""
+    return are_available() and all(os.access(path, os.W_OK) for path in THROTTLES)
+
+
+def control_loop(request: int, number: int) -> bool:
+    with open("/dev/loop-control", "rb") as control, contextlib.suppress(OSError):
+        fcntl.ioctl(control, request, number)
+        return True
+    return False
 
 
 class Disk:
@@ -63,6 +80,38 @@ class Disk:
 
     def is_released(self) -> bool:
         return not run("losetup", "--associated", str(self.image)).stdout
+
+
+class PacedDisk(Disk):
+    """It has a loop device of its own, whose limit ends with the device. Each boot mounts it."""
+
+    def __init__(self, node: Any, size: int) -> None:
+        undo = node.lab.undo
+        folder = undo.enter_context(tempfile.TemporaryDirectory(prefix="hw-disk-", dir="/var/tmp"))
+        number = next(n for n in OWN_LOOPS if control_loop(LOOP_ADD, n))
+        self.device = f"/dev/loop{number}"
+        undo.callback(wait_for, f"{self.device} to go", lambda: control_loop(LOOP_REMOVE, number))
+        node.on_boot = self.mount
+        super().__init__(node, size=size, folder=folder)
+
+    def replace(self) -> None:
+        super().replace()
+        run("tune2fs", "-m", "0", str(self.image))
+
+    def power_on(self) -> None:
+        self.node.power_on()
+
+    def mount(self) -> None:
+        wait_for(f"the kernel to release {self.image}", self.is_released)
+        self.node.exec("mount", "-o", f"loop={self.device}", str(self.image),
+                       f"{self.node.dir}/data")
+
+    def pace(self, bytes_per_s: int) -> None:
+        """Without effect unless can_be_paced()."""
+        device = os.stat(self.device).st_rdev
+        for path in THROTTLES if can_be_paced() else []:
+            path.write_text(f"{os.major(device)}:{os.minor(device)} {bytes_per_s}\n",
+                            encoding="ascii")
 
 
 def cut_power(*disks: Disk) -> None:

@@ -162,6 +162,7 @@ class Node:
         self.sql_port = 5432
         self.connect_s = 2  # so long a poll waits for a session
         self.clock_s = None  # how far its clocks since boot are ahead; None: not at all
+        self.on_boot = lambda: None
 
     # ---- power ----
 
@@ -194,6 +195,7 @@ class Node:
         self.init = Process(inner[0])
         self.lab.popen.append(p)
         self.lab.save()
+        self.on_boot()
 
     def power_off(self):
         """Everything on the node dies at once, as with a pulled plug."""
@@ -452,6 +454,7 @@ class Lab:
         self.hactl_scheme = "https"  # agents of level 1 need "http"
         self.writer_path = f"{build}/tests/lib/writer"
         self.popen = []
+        self.undo = contextlib.ExitStack()  # when the nodes are off for good
         self.nodes = [Node(self, i + 1) for i in range(nodes + readers + witnesses)]
         for n in self.nodes[nodes:nodes + readers]:
             n.is_reader = True
@@ -529,6 +532,7 @@ class Lab:
                 p.stdout.close()
         self.popen = []
         self.network_down()
+        self.undo.close()
         if purge:
             shutil.rmtree(self.dir, ignore_errors=True)
 

@@ -488,10 +488,33 @@ no_accept_is_offered_that_tags_would_refuse(void **state)
     assert_string_equal(advice->steps[advice->n_steps - 1].member, lab_address(&lab, 1));
 }
 
+static void
+no_loss_is_offered_while_a_member_that_may_have_the_commits_starts(void **state)
+{
+    (void)state;
+    lose_a_successor_that_nobody_has_followed(SYNC_ON);
+    assert_non_null(strstr(advice_of(lab_leader(&lab))->command, "hactl accept"));
+    lab_power_on(&lab, 1);
+    for (unsigned ms = 0; lab.nodes[1].pg.op == PG_OP_NONE; ms++) {
+        assert_true(ms < 20000);
+        lab_run(&lab, 1);
+    }
+    lab_delay_op(&lab, 1, 100000);
+    for (unsigned k = 0; k < 30; k++) {
+        lab.nodes[1].pg.work++;
+        lab_run(&lab, 1000);
+    }
+    assert_string_equal(advice_of(lab_leader(&lab))->command, "");
+    assert_non_null(strstr(advice_of(lab_leader(&lab))->steps[0].text, "Wait for 10.0.0.2"));
+    lab_run(&lab, 15000);
+    assert_null(strstr(advice_of(lab_leader(&lab))->steps[0].text, "Wait for"));
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(no_loss_is_offered_while_a_member_that_may_have_the_commits_starts),
         cmocka_unit_test(a_primary_that_cannot_reach_the_leader_starts_again),
         cmocka_unit_test(a_primary_that_alone_reaches_all_keeps_the_leadership),
         cmocka_unit_test(a_primary_that_hears_nobody_lets_the_promises_run_out),

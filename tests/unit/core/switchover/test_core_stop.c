@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "agent/core/replication/candidate.h"
 #include "tests/lib/corelab.h"
 
 #define OUTAGE_MS 1000
@@ -438,7 +439,7 @@ a_stop_ends_within_its_grace_period_whatever_the_progress(void **state)
     }
 }
 
-#define LAG_BYTES (32U << 20)
+#define LAG_BYTES (80U << 20)
 
 static void
 begin_after_bulk_load(void)
@@ -496,6 +497,57 @@ a_restart_waits_a_while_for_one_standby_to_catch_up(void **state)
     }
 }
 
+static void
+planned_work_waits_for_a_checkpoint_only_while_it_writes(void **state)
+{
+    (void)state;
+    for (unsigned k = 0; k < 4; k++) {
+        const bool is_restart = k % 2 == 0;
+        const bool hangs = k >= 2;
+
+        begin(FAILOVER_DECLARED);
+        const struct core *core = &lab.nodes[0].core;
+        const struct machine *machine =
+            is_restart ? &core->restart.machine : &core->handover.machine;
+
+        if (is_restart) {
+            lab_request(&lab, 0, REQUEST_RESTART);
+        } else {
+            lab_request_declare(&lab, 0, 1);
+        }
+        delay_next(PG_OP_CHECKPOINT, hangs ? 900000 : 151000);
+        write_buffers(150);
+        assert_int_not_equal(machine->state, 0);
+        assert_true(core->status.is_working);
+        lab_run(&lab, hangs ? 121000 : 8000);
+        assert_int_equal(machine->state, 0);
+        assert_false(core->status.is_working);
+        if (is_restart) {
+            assert_int_equal(lab.nodes[0].last_reply_rc, hangs ? HA_ETIMEOUT : HA_OK);
+        } else {
+            assert_int_equal(lab_primary(&lab), hangs ? 0 : 1);
+        }
+        end();
+    }
+}
+
+static void
+a_switchover_waits_for_the_standby_that_the_successor_will_need(void **state)
+{
+    (void)state;
+    begin_after_bulk_load();
+    lab.nodes[2].pg.unreplayed = LAG_BYTES;
+    lab_run(&lab, 3000);
+    assert_string_equal(core_delaying_handover(&lab.nodes[1].core)->address, lab_address(&lab, 2));
+    lab_request_declare(&lab, 0, 1);
+    lab_run(&lab, 20000);
+    assert_int_equal(lab_primary(&lab), 0);
+    lab.nodes[2].pg.unreplayed = 0;
+    lab_run(&lab, 5000);
+    assert_int_equal(lab_primary(&lab), 1);
+    end();
+}
+
 int
 main(void)
 {
@@ -518,6 +570,8 @@ main(void)
         cmocka_unit_test(busy_sessions_do_not_excuse_a_checkpoint_that_hangs),
         cmocka_unit_test(a_stop_ends_within_its_grace_period_whatever_the_progress),
         cmocka_unit_test(a_stop_waits_for_the_standby_that_the_successor_will_need),
+        cmocka_unit_test(planned_work_waits_for_a_checkpoint_only_while_it_writes),
+        cmocka_unit_test(a_switchover_waits_for_the_standby_that_the_successor_will_need),
         cmocka_unit_test(a_restart_waits_a_while_for_one_standby_to_catch_up),
     };
 
