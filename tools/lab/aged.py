@@ -65,6 +65,19 @@ def make_data(data: Path, megabytes: int) -> None:
     labs.run(*plain.AS_POSTGRES, f"{labs.BIN}/postgres", "--single", "-D", str(data), input="")
 
 
+def make_standby_control(data: Path) -> None:
+    """The agents replace data whose control file says that they were a primary's."""
+    control = data / "global/pg_control"
+    of_primary = control.read_bytes()
+    pg_ctl = (*plain.AS_POSTGRES, f"{labs.BIN}/pg_ctl", "-D", str(data))
+    plain.append(data / "standby.signal", "")
+    labs.run(*pg_ctl, "-l", "/dev/null", "-o", f"-h '' -k {data}", "start")
+    labs.run(*pg_ctl, "stop")
+    (data / "standby.signal").unlink()
+    data.with_suffix(".standby").write_bytes(control.read_bytes())
+    control.write_bytes(of_primary)
+
+
 def cached_data(megabytes: int) -> Path:
     data = CACHE / f"aged-{labs.PG_MAJOR}-{megabytes}"
     CACHE.mkdir(parents=True, exist_ok=True)
@@ -73,6 +86,7 @@ def cached_data(megabytes: int) -> Path:
         if not data.exists():
             shutil.rmtree(data.with_suffix(".new"), ignore_errors=True)
             make_data(data.with_suffix(".new"), megabytes)
+            make_standby_control(data.with_suffix(".new"))
             data.with_suffix(".new").rename(data)
     return data
 
@@ -92,6 +106,7 @@ class Year:
             node.exec("cp", "-a", str(data), node.pgdata)
             if node.ip != lab.primary_ip:
                 plain.append(f"{disk.path()}/pgdata/standby.signal", "")
+                node.exec("cp", f"{data}.standby", f"{node.pgdata}/global/pg_control")
             if others_mb > 0:
                 node.exec("fallocate", "-l", f"{others_mb}M", f"{node.dir}/data/other-files")
             node.exec("sync", "-f", node.pgdata)

@@ -18,6 +18,7 @@ from waiting import LabError, wait_for
 SHUTDOWN = 0x8004587D  # XFS_IOC_GOINGDOWN, which ext4 has too
 WITHOUT_LOG_FLUSH = 2
 DISK_BYTES = 2 << 30  # sparse
+IMAGES = os.environ.get("HAWSER_DISKS", "/var/tmp")  # on a tmpfs, the pace is the only limit
 LOOP_ADD, LOOP_REMOVE = 0x4C80, 0x4C81
 OWN_LOOPS = range(1000, 1100)  # far above those that the kernel hands out
 THROTTLES = [Path(f"/sys/fs/cgroup/blkio/blkio.throttle.{way}_bps_device")
@@ -87,7 +88,7 @@ class PacedDisk(Disk):
 
     def __init__(self, node: Any, size: int) -> None:
         undo = node.lab.undo
-        folder = undo.enter_context(tempfile.TemporaryDirectory(prefix="hw-disk-", dir="/var/tmp"))
+        folder = undo.enter_context(tempfile.TemporaryDirectory(prefix="hw-disk-", dir=IMAGES))
         number = next(n for n in OWN_LOOPS if control_loop(LOOP_ADD, n))
         self.device = f"/dev/loop{number}"
         undo.callback(wait_for, f"{self.device} to go", lambda: control_loop(LOOP_REMOVE, number))

@@ -48,7 +48,8 @@ def step(run, year, name, is_planned=False):
     year.writers.wait_acks(labs.boottime_ns())
     run.note(f"{name}: {labs.outage_ms(year.writers.acks(), begun, 900) / 1000:.1f} s without "
              f"writes, whole after {(labs.boottime_ns() - begun) / 1e9:.0f} s")
-    banned = "ev=(clone|no_progress" + "|postgres_kill|rewind|stop_overdue" * is_planned + ") "
+    banned = "ev=(clone|no_progress" + "|postgres_kill|rewind|stop_overdue" * is_planned + (
+        ") (?!closing)")  # an agent that ends kills what may be left
     check(not any(log.said(banned) for log in logs), f"{name}: a log has {banned}")
 
 
