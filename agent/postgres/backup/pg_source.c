@@ -1,7 +1,9 @@
 #include "agent/postgres/backup/pg_source.h"
 
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "agent/postgres/access/pg_passfile.h"
@@ -13,6 +15,7 @@
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_text.h"
 
+#define SYNC_METHOD_SINCE 17 /* major version */
 #define CONNECT_MS 5000
 #define QUESTION_MS 10000
 
@@ -149,4 +152,17 @@ pg_source_conninfo(struct pg_job *job, const char *database)
 
     pg_text_free(&info);
     return text;
+}
+
+/* FUSE, for one, does not pass syncfs() on to the storage. */
+const char *
+pg_source_sync_option(const struct pg_job *job)
+{
+    struct statfs fs;
+
+    if (job->pg->facts.version < SYNC_METHOD_SINCE || statfs(job->pg->config.pgdata, &fs) != 0) {
+        return NULL;
+    }
+    return fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ? "--sync-method=syncfs"
+                                                                         : NULL;
 }

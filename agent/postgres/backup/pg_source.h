@@ -37,4 +37,7 @@ int pg_source_ask(struct pg_job *job, const char *sql) HA_MUST_CHECK;
 /* A connection string for pg_basebackup and pg_rewind. No password in it: a passfile is named. */
 const char *pg_source_conninfo(struct pg_job *job, const char *database);
 
+/* Lets pg_basebackup or pg_rewind sync once instead of each file; NULL where they cannot. */
+const char *pg_source_sync_option(const struct pg_job *job);
+
 #endif

@@ -181,7 +181,7 @@ run_basebackup(struct pg_job *job, const char *const options[], struct run *run)
     const struct postgres *pg = job->pg;
     const uint64_t kb = pg->config.variables.clone_rate / 1024;
     const uint64_t rate = kb < RATE_MIN_KB ? RATE_MIN_KB : kb > RATE_MAX_KB ? RATE_MAX_KB : kb;
-    const char *argv[8 + OPTIONS_MAX] = {pg_job_format(job, "%s/pg_basebackup", pg->paths.bin_dir)};
+    const char *argv[9 + OPTIONS_MAX] = {pg_job_format(job, "%s/pg_basebackup", pg->paths.bin_dir)};
     size_t n = 1;
 
     while (*options != NULL) {
@@ -190,6 +190,9 @@ run_basebackup(struct pg_job *job, const char *const options[], struct run *run)
     argv[n++] = "--checkpoint=fast";
     argv[n++] = "--progress";
     argv[n++] = "--no-password";
+    if (pg_source_sync_option(job) != NULL) {
+        argv[n++] = pg_source_sync_option(job);
+    }
     argv[n++] = "-d";
     argv[n++] = pg_source_conninfo(job, NULL);
     if (pg->config.variables.clone_rate > 0) {

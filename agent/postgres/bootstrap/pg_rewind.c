@@ -33,7 +33,7 @@
 #define CHECKPOINT_WAIT_MS 60000
 #define CHECKPOINT_PAUSE_MS 200
 #define KEEP_ALL_WAL "--wal_keep_size=2097151MB"       /* the most that a 32-bit server takes */
-#define SYNC_ONCE "--recovery_init_sync_method=syncfs" /* pg_rewind syncs each file afterwards */
+#define SYNC_ONCE "--recovery_init_sync_method=syncfs" /* pg_rewind syncs again afterwards */
 #define SYNCFS_SINCE 14                                /* major version */
 
 static const char CHECKPOINT_SQL[] =
@@ -140,7 +140,7 @@ run_rewind(struct pg_job *job, const char *data, bool is_trial)
         pg_job_format(job, "--source-server=%s", pg_source_conninfo(job, "postgres")),
         "--no-ensure-shutdown",
         "--progress",
-        is_trial ? "--dry-run" : NULL,
+        is_trial ? "--dry-run" : pg_source_sync_option(job),
         NULL};
 
     REQUIRE(!job->pg->sees_server, "no server runs on data that are rewound");
