@@ -200,6 +200,9 @@ holder_watch_operation(struct core *core, struct effect_list *fx)
 {
     const uint8_t op = core->server.op;
     const int64_t most = core->config.start_ms != 0 ? core->config.start_ms : START_MS;
+    /* After a power cut the standbys replay as long, and a failover would gain nothing. */
+    const bool is_overtaken =
+        mono_sub(core->now, core->server.op_at) >= most && core_has_idle_successor(core);
 
     if (core->server.is_killing) {
         return;
@@ -209,8 +212,7 @@ holder_watch_operation(struct core *core, struct effect_list *fx)
     } else if (op == PG_OP_PROMOTE && !core->pg.is_in_recovery && position_forked_short(core)) {
         effect_pg_kill(core, fx, SHORT_FORK); /* a promotion ends with an open fence */
     } else if ((op == PG_OP_START_PRIMARY || op == PG_OP_START_STANDBY) &&
-               (mono_sub(core->now, core->server.op_at) >= most || is_displaced(core)) &&
-               may_give_up_promoted(core)) {
+               (is_overtaken || is_displaced(core)) && may_give_up_promoted(core)) {
         server_give_up(core, fx);
     }
 }

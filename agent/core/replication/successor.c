@@ -24,21 +24,33 @@ core_may_get_successor(const struct core *core)
     return false;
 }
 
-/* A reign is given back only where somebody can take it: else nobody would serve. */
-bool
-core_has_successor(const struct core *core)
+static bool
+has_successor(const struct core *core, bool may_still_work)
 {
     for (size_t i = 0; i < core->n_peers; i++) {
         const struct peer_view *p = &core->peers[i];
         const struct pg_facts *pg = &p->status.pg;
 
         if (is_eligible(core, p) && pg->run == PG_RUN_UP && pg->is_in_recovery &&
-            pg->timeline == core->state.timeline &&
+            (may_still_work || !p->status.is_working) && pg->timeline == core->state.timeline &&
             rejoin_is_of_ledger(&core->state, pg->timeline, pg->lineage)) {
             return true;
         }
     }
     return false;
+}
+
+/* A reign is given back only where somebody can take it: else nobody would serve. */
+bool
+core_has_successor(const struct core *core)
+{
+    return has_successor(core, true);
+}
+
+bool
+core_has_idle_successor(const struct core *core)
+{
+    return has_successor(core, false);
 }
 
 /* By default HA_FAILOVER decides what a crash of PostgreSQL leads to: a restart in place under

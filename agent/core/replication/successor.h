@@ -9,6 +9,9 @@
 /* Another member that could take over now. */
 bool core_has_successor(const struct core *core);
 
+/* The same, and it has ended its own recovery. */
+bool core_has_idle_successor(const struct core *core);
+
 /* Another member that could, now or once its server streams: it may be starting. */
 bool core_may_get_successor(const struct core *core);
 

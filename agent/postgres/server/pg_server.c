@@ -44,6 +44,7 @@
 #include "agent/postgres/wal/pg_fork.h"
 #include "agent/postgres/wal/pg_history.h"
 
+#define LONG_CHECKPOINT_MS 2000
 #define RECEIVER_PATIENCE_MS 100
 #define JUDGED_POLL_MS 5
 #define WAL_END_PATIENCE_MS 1000
@@ -531,9 +532,34 @@ pg_server_promoted(struct postgres *pg)
 }
 
 static void
-on_checkpoint(void *data, const struct pg_answer *answer)
+on_last_checkpoint(void *data, const struct pg_answer *answer)
 {
     pg_op_finish(data, answer->rc, "%s", answer->text);
+}
+
+/* Sessions and autovacuum dirty buffers again during a long checkpoint, and clients would wait for
+ * those in the stop. */
+static void
+repeat_if_long(struct postgres *pg, const struct pg_answer *answer, pg_answer_fn done)
+{
+    const bool was_long = uv_now(pg->config.loop) - pg->op.began_ms > LONG_CHECKPOINT_MS;
+
+    if (answer->rc != HA_OK || !was_long ||
+        pg_session_ask(pg->op.session, "CHECKPOINT", pg_op_deadline_ms(pg), done, pg) != HA_OK) {
+        on_last_checkpoint(pg, answer);
+    }
+}
+
+static void
+on_second_checkpoint(void *data, const struct pg_answer *answer)
+{
+    repeat_if_long(data, answer, on_last_checkpoint);
+}
+
+static void
+on_checkpoint(void *data, const struct pg_answer *answer)
+{
+    repeat_if_long(data, answer, on_second_checkpoint);
 }
 
 int

@@ -56,6 +56,25 @@ def a_stop_waits_for_a_slow_checkpoint(run):
     check(not log.said("ev=postgres_kill"), "PostgreSQL was killed")
 
 
+@scenario
+def clients_do_not_wait_for_buffers_that_were_dirtied_during_the_checkpoint(run):
+    lab = cluster(run, env={"POSTGRESQL_CONF": "shared_buffers=256MB|log_checkpoints=on"})
+    primary = lab.wait_primary()
+    fill = "INSERT INTO bulk SELECT repeat('x', 420) FROM generate_series(1, 8000)"
+    primary.sql("CREATE TABLE bulk (pad text) WITH (fillfactor = 10, autovacuum_enabled = off)",
+                fill)
+    wait_replayed(lab)
+    log = Since(primary)
+    with paced(primary.process("checkpointer"), 8 << 20):
+        primary.kill_agent(signal.SIGTERM)
+        log.wait("checkpoint starting")
+        primary.sql(fill)
+        wait_for("the agent to end", lambda: not primary.agent.alive(), 120)
+    lab.wait_successor(primary)
+    written = re.findall(r"checkpoint complete: wrote (\d+)", primary.log_text())
+    check(int(written[-1]) < 1000, f"the checkpoints have written {written} buffers")
+
+
 @only_full
 def a_restart_waits_for_a_checkpoint_of_minutes(run):
     lab = cluster(run, env={"POSTGRESQL_CONF": "shared_buffers=2GB|max_wal_size=8GB"})

@@ -311,6 +311,28 @@ a_primary_that_recovers_for_long_is_replaced(void **state)
     assert_int_equal(lab.violations, 0);
 }
 
+static void
+a_primary_that_recovers_is_not_replaced_by_standbys_that_do_so_too(void **state)
+{
+    (void)state;
+    begin(FAILOVER_AUTO);
+    lab.nodes[0].pg.lsn += 100 << 20;
+    lab.sim->branches[lab.nodes[0].pg.branch].end = lab.nodes[0].pg.lsn;
+    lab_run(&lab, 5000);
+    lab_power_off(&lab, 0);
+    lab_power_on(&lab, 0);
+    hang_op(0, PG_OP_START_PRIMARY);
+    for (uint64_t left_mb = 100; left_mb > 10; left_mb--) {
+        lab.nodes[0].pg.work++;
+        lab.nodes[1].pg.unreplayed = lab.nodes[2].pg.unreplayed = left_mb << 20;
+        lab_run(&lab, 1000);
+        assert_int_equal(lab.nodes[0].pg.op, PG_OP_START_PRIMARY);
+    }
+    lab.nodes[1].pg.unreplayed = lab.nodes[2].pg.unreplayed = 0;
+    lab_run(&lab, 5000);
+    assert_true(lab_primary(&lab) > 0);
+}
+
 /* HA_START_TIMEOUT_MS, shorter and longer than the default: for a start that stands still, and for
  * one that goes on while somebody fit stands by. */
 static void
@@ -416,6 +438,7 @@ main(void)
         cmocka_unit_test(a_copy_that_goes_on_is_left_alone),
         cmocka_unit_test(a_standby_that_does_not_finish_its_start_is_started_again),
         cmocka_unit_test(a_primary_that_recovers_for_long_is_replaced),
+        cmocka_unit_test(a_primary_that_recovers_is_not_replaced_by_standbys_that_do_so_too),
         cmocka_unit_test(the_time_for_a_start_is_the_one_that_is_set),
         cmocka_unit_test(a_primary_that_recovers_alone_has_all_the_time_while_it_goes_on),
         cmocka_unit_test(a_declaration_ends_a_recovery_that_lasts),
