@@ -76,6 +76,9 @@ start_as_primary(struct core *core, struct effect_list *fx)
     const char *foreign;
 
     REQUIRE(core_has_lease(core), "S1: a primary starts under a lease");
+    if (core->state.is_opened && !whole_is_proven(core)) {
+        (void)mile_verify(core, fx); /* after a power cut, while Raft elects its leader */
+    }
     if (!sync_is_ready(core, fx)) {
         core_explain(core, fx, RULE_SYNC_SET_UNCONFIRMED);
         return;
