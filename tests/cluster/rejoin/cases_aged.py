@@ -124,8 +124,8 @@ def a_year_old_cluster_gets_a_disk_a_table_and_all_data_back(run):
     os.mkdir(repository)
     shutil.chown(repository, "postgres", "postgres")
     with busy_year(run, HA_BACKUP=repository) as (lab, year):
-        wait_for("the first backup", lambda: lab.primary().status()["backups"]["backup"].get(
-            "is_good"), 900, every=1)
+        wait_for("the first backup", lambda: lab.primary().status()["backups"].get(
+            "backup", {}).get("is_good"), 900, every=1)
         primary = wait_settled(lab)
         node = next(n for n in lab.nodes if n is not primary)
         primary.sql("INSERT INTO t1 VALUES (2)", "SELECT pg_sleep(2)", database="shop")
