@@ -48,6 +48,8 @@ def make_data(data: Path, megabytes: int) -> None:
     shutil.chown(data, "postgres", "postgres")
     labs.run(*plain.AS_POSTGRES, f"{labs.BIN}/initdb", "-N", "-E", "UTF8", "--locale=C",
              *["--no-data-checksums"] * (labs.PG_MAJOR >= 18), str(data))
+    # A single-user server would hand out the OIDs of system objects, which pg_upgrade cannot keep.
+    labs.run(*plain.AS_POSTGRES, f"{labs.BIN}/pg_resetwal", "--next-oid=16384", str(data))
     run_alone(data, "postgres", f"ALTER ROLE postgres PASSWORD $p${labs.PASSWORD}$p$",
               *[f"CREATE DATABASE {name}" for name in DATABASES])
     for name in DATABASES:
