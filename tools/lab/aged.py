@@ -20,6 +20,7 @@ from typing import Any
 import disks
 import lab as labs
 import plain
+from waiting import wait_for
 
 MEGABYTES = int(os.environ.get("HAWSER_AGED_MB", "2048"))
 CACHE = Path(os.environ.get("HAWSER_CACHE", "/var/cache/hawser"))
@@ -37,23 +38,23 @@ def count_orders(megabytes: int) -> int:
     return megabytes * 128 * ROWS_PER_PAGE // len(DATABASES)
 
 
-def run_alone(data: Path, database: str, *statements: str) -> None:
-    labs.run(*plain.AS_POSTGRES, f"{labs.BIN}/postgres", "--single", "-F", "-D", str(data),
+def run_alone(programs: str, data: Path, database: str, *statements: str) -> None:
+    labs.run(*plain.AS_POSTGRES, f"{programs}/postgres", "--single", "-F", "-D", str(data),
              "--exit_on_error=on", "--wal_level=minimal", "--max_wal_senders=0", database,
              input="\n".join(statements) + "\n")
 
 
-def make_data(data: Path, megabytes: int) -> None:
+def make_data(programs: str, data: Path, megabytes: int) -> None:
     data.mkdir()
     shutil.chown(data, "postgres", "postgres")
-    labs.run(*plain.AS_POSTGRES, f"{labs.BIN}/initdb", "-N", "-E", "UTF8", "--locale=C",
+    labs.run(*plain.AS_POSTGRES, f"{programs}/initdb", "-N", "-E", "UTF8", "--locale=C",
              *["--no-data-checksums"] * (labs.PG_MAJOR >= 18), str(data))
     # A single-user server would hand out the OIDs of system objects, which pg_upgrade cannot keep.
-    labs.run(*plain.AS_POSTGRES, f"{labs.BIN}/pg_resetwal", "--next-oid=16384", str(data))
-    run_alone(data, "postgres", f"ALTER ROLE postgres PASSWORD $p${labs.PASSWORD}$p$",
+    labs.run(*plain.AS_POSTGRES, f"{programs}/pg_resetwal", "--next-oid=16384", str(data))
+    run_alone(programs, data, "postgres", f"ALTER ROLE postgres PASSWORD $p${labs.PASSWORD}$p$",
               *[f"CREATE DATABASE {name}" for name in DATABASES])
     for name in DATABASES:
-        run_alone(data, name,
+        run_alone(programs, data, name,
                   "CREATE TABLE orders WITH (fillfactor = 75) AS SELECT id, 0 AS n,"
                   " repeat(md5(id::text), 59) AS pad"
                   f" FROM generate_series(1, {count_orders(megabytes)}) id",
@@ -61,17 +62,17 @@ def make_data(data: Path, megabytes: int) -> None:
                   *[f"CREATE TABLE t{i} (id int PRIMARY KEY, note text);"
                     f" INSERT INTO t{i} VALUES (1)" for i in range(N_SMALL_TABLES)])
         # Hint bits are set without WAL while there are no checksums.
-        run_alone(data, name, "VACUUM ANALYZE")
-    labs.run(*plain.AS_POSTGRES, f"{labs.BIN}/pg_checksums", "--enable", "--no-sync", str(data))
+        run_alone(programs, data, name, "VACUUM ANALYZE")
+    labs.run(*plain.AS_POSTGRES, f"{programs}/pg_checksums", "--enable", "--no-sync", str(data))
     # A standby cannot start from a checkpoint of wal_level=minimal.
-    labs.run(*plain.AS_POSTGRES, f"{labs.BIN}/postgres", "--single", "-D", str(data), input="")
+    labs.run(*plain.AS_POSTGRES, f"{programs}/postgres", "--single", "-D", str(data), input="")
 
 
-def make_standby_control(data: Path) -> None:
+def make_standby_control(programs: str, data: Path) -> None:
     """The agents replace data whose control file says that they were a primary's."""
     control = data / "global/pg_control"
     of_primary = control.read_bytes()
-    pg_ctl = (*plain.AS_POSTGRES, f"{labs.BIN}/pg_ctl", "-D", str(data))
+    pg_ctl = (*plain.AS_POSTGRES, f"{programs}/pg_ctl", "-D", str(data))
     plain.append(data / "standby.signal", "")
     labs.run(*pg_ctl, "-l", "/dev/null", "-o", f"-h '' -k {data}", "start")
     labs.run(*pg_ctl, "stop")
@@ -80,15 +81,16 @@ def make_standby_control(data: Path) -> None:
     control.write_bytes(of_primary)
 
 
-def cached_data(megabytes: int) -> Path:
-    data = CACHE / f"aged-{labs.PG_MAJOR}-{megabytes}"
+def cached_data(programs: str, megabytes: int) -> Path:
+    version = labs.run(f"{programs}/postgres", "--version").stdout.split()[2]
+    data = CACHE / f"aged-{version}-{megabytes}".replace(".", "_")
     CACHE.mkdir(parents=True, exist_ok=True)
     with data.with_suffix(".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not data.exists():
             shutil.rmtree(data.with_suffix(".new"), ignore_errors=True)
-            make_data(data.with_suffix(".new"), megabytes)
-            make_standby_control(data.with_suffix(".new"))
+            make_data(programs, data.with_suffix(".new"), megabytes)
+            make_standby_control(programs, data.with_suffix(".new"))
             data.with_suffix(".new").rename(data)
     return data
 
@@ -96,10 +98,10 @@ def cached_data(megabytes: int) -> Path:
 class Year:
     """Make it between the lab's up() and start(). It ends with the lab."""
 
-    def __init__(self, lab: Any, megabytes: int = MEGABYTES) -> None:
+    def __init__(self, lab: Any, megabytes: int = MEGABYTES, programs: str = labs.BIN) -> None:
         self.lab, self.megabytes = lab, megabytes
         self.disks: dict[Any, disks.PacedDisk] = {}
-        data = cached_data(megabytes)
+        data = cached_data(programs, megabytes)
         size_mb = max(int((megabytes + WAL_MB) / TAKEN), SMALLEST_DISK_MB)
         others_mb = int(size_mb * TAKEN) - megabytes - WAL_MB
         lab.env.setdefault("POSTGRESQL_CONF", SHARED_BUFFERS)
@@ -120,7 +122,7 @@ class Year:
     def wait_replayed(self) -> None:
         primary = self.lab.wait_primary()
         lsn = primary.sql("SELECT pg_current_wal_flush_lsn()")
-        labs.wait_for("the standbys to replay", lambda: all(
+        wait_for("the standbys to replay", lambda: all(
             n.poll(f"SELECT pg_last_wal_replay_lsn() >= '{lsn}'") == "t"
             for n in self.lab.databases if n is not primary and n.init), 300, every=0.2)
 

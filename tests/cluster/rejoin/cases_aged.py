@@ -24,7 +24,7 @@ def busy_year(run, **env):
     run.labs.append(lab)
     lab.up()
     year = aged.Year(lab)
-    run.note(f"{year.megabytes} MB, on disks that are {'' if disks.can_be_paced() else 'not '}paced")
+    run.note(f"{year.megabytes} MB, the disks are {'' if disks.can_be_paced() else 'not '}paced")
     lab.start()
     lab.wait_healthy(300)
     lab.start_gateways()
