@@ -136,7 +136,7 @@ def a_year_old_cluster_gets_a_disk_a_table_and_all_data_back(run):
             return node.exec(lab.hactl_path, "backups", *words, env=node.full_env(), check=False,
                              timeout=900)
         refused = backups("open", "--time", moment)
-        check(refused.returncode != 0 and "free" in refused.stderr, f"without room: {refused}")
+        check(refused.returncode == 4 and " MB" in refused.stderr, f"without room: {refused}")
 
         year.cut_power(node)
         year.disks[node].size *= 2
