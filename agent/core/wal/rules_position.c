@@ -207,7 +207,8 @@ rules_position(struct core *core, struct effect_list *fx)
     if (core->pg.run != PG_RUN_UP || core->pg.is_in_recovery) {
         core->position.first_lsn = 0;
     }
-    if (core->is_exiting || !may_record(core)) {
+    /* A member whose state directory was restored may have given up its id in this very step. */
+    if (core->is_exiting || core->durable.id == 0 || !may_record(core)) {
         return;
     }
     if (position_owes_stop(core)) {
