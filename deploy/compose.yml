@@ -33,6 +33,7 @@ x-database: &database
     HA_SYNC: ${HA_SYNC:-}
     HA_SHORT_LEASE_MS: ${HA_SHORT_LEASE_MS:-}
     HA_STATEMENT_RESERVE: ${HA_STATEMENT_RESERVE:-}
+    HA_DIVERGED: ${HA_DIVERGED:-}
     HA_STANDBY_READS: ${HA_STANDBY_READS:-fresh}
     HA_LEASE_MS: ${HA_LEASE_MS:-2000}
     PGPOOL_HOSTS: 10.74.20.20
@@ -74,6 +75,7 @@ services:
             rm -f starting
             echo 'export HA_SYNC=$${HA_SYNC:-quorum} HA_SHORT_LEASE_MS=$${HA_SHORT_LEASE_MS:-500}' >starting
             echo 'export HA_STATEMENT_RESERVE=$${HA_STATEMENT_RESERVE:-auto}' >>starting
+            echo 'export HA_DIVERGED=$${HA_DIVERGED:-acknowledged}' >>starting
             sync starting
         fi
         for name in superadmin_pass replication_pass ha_secret observer_secret operator_secret \
