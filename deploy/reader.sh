@@ -193,6 +193,7 @@ look() {
     fi
     id=$(member_here) || true
     [ -z "$id" ] || find_running_members container "$id"
+    [ -n "$reader" ] || twin=$id # its hactl serves in release files that are not loaded yet
     doing "asking the agents"
 }
 

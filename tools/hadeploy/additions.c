@@ -194,28 +194,29 @@ add_secrets_of_other_programs(struct deployment *d)
 
     for (size_t i = 0; all[i] != NULL; i++) {
         char *secret = format("%s", all[i]);
-        const char *name = strsep(&secret, "=");
+        const char *variable = strsep(&secret, "=");
 
         if (secret == NULL || !matches(all[i], "^[A-Za-z_][A-Za-z0-9_]*=" SECRET_NAME "$")) {
             TELL("fault HAWSER_SECRETS: item %zu: allowed: VARIABLE=name_of_a_docker_secret",
                  i + 1);
-        } else if (json_object_get(d->extras, name) != NULL || names_contain(named, name)) {
-            TELL("fault HAWSER_SECRETS: %s is set twice; allowed: once", name);
+        } else if (json_object_get(d->extras, variable) != NULL || names_contain(named, variable)) {
+            TELL("fault HAWSER_SECRETS: %s is set twice; allowed: once", variable);
         } else if (is_secret_of_cluster(d, secret)) {
             TELL("fault HAWSER_SECRETS: %s: %s is a secret of the cluster; allowed: a separate one",
-                 name,
+                 variable,
                  secret);
         } else if (!has_secret(d, secret)) {
             TELL("fault HAWSER_SECRETS: %s: no such secret; create it: docker secret create NAME "
                  "FILE",
-                 name);
-        } else if (matches(name, "_FILE$")) {
-            put(d->extras, name, format("/run/secrets/%s", name));
-            put(mount(d->additions, "database", "secret", secret, name), "uid", "999");
+                 variable);
+        } else if (matches(variable, "_FILE$")) {
+            put(d->extras, variable, format("/run/secrets/%s", variable));
+            put(mount(d->additions, "database", "secret", secret, variable), "uid", "999");
         } else {
-            named = with(named, " ", name);
+            named = with(named, " ", variable);
             put(d->extras, "HA_ENV_DIR", ENV_DIR);
-            (void)mount(d->additions, "database", "secret", secret, format(ENV_DIR "/%s", name));
+            (void)mount(
+                d->additions, "database", "secret", secret, format(ENV_DIR "/%s", variable));
         }
     }
 }

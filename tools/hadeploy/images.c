@@ -23,13 +23,13 @@ images_name(struct deployment *d)
 
     for (char **kind = items("database " GATEWAYS); *kind != NULL; kind++) {
         const char *variable = format("HAWSER_%s_IMAGE", in_capitals(*kind));
-        const char *name = get_or(variable, get(format("image_of_%s", *kind)));
+        const char *value = get_or(variable, get(format("image_of_%s", *kind)));
 
-        set(variable, name);
-        needs_login |= strchr(name, '/') != NULL;
+        set(variable, value);
+        needs_login |= strchr(value, '/') != NULL;
         if (same(*kind, "database") || names_contain(d->gateways, *kind)) {
             d->images[d->n_images++] =
-                (struct image){.kind = *kind, .variable = variable, .name = name};
+                (struct image){.kind = *kind, .variable = variable, .name = value};
         }
     }
     set("REGISTRY_LOGIN", needs_login ? "--with-registry-auth" : "");

@@ -1,6 +1,7 @@
 /*
  * A test message to each receiver, before a cluster exists that could send one.
  */
+#include <fcntl.h>
 #include <spawn.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -16,7 +17,7 @@
 static void
 read_reply(int output, struct reply *reply)
 {
-    FILE *from = fdopen(dup(output), "r");
+    FILE *from = fdopen(fcntl(output, F_DUPFD_CLOEXEC, 0), "r");
     char line[REPLY_TEXT_MAX];
 
     REQUIRE(from != NULL && fseek(from, 0, SEEK_SET) == 0, "there is memory");

@@ -10,9 +10,10 @@
 
 #define NAMESPACE "com.docker.stack.namespace"
 #define ROW(a, b) "[{{json .Name}},{{json (.Label \"" a "\")}},{{json (.Label \"" b "\")}}]"
-#define ENGINE                                                                                     \
-    "{\"node\":{{json .Swarm.NodeID}},\"name\":{{json .Name}},\"logs\":{{json .LoggingDriver}},"   \
-    "\"swarm\":{{json .Swarm.Cluster}}}"
+
+static const char OF_ENGINE[] =
+    "{\"node\":{{json .Swarm.NodeID}},\"name\":{{json .Name}},"
+    "\"logs\":{{json .LoggingDriver}},\"swarm\":{{json .Swarm.Cluster}}}";
 
 static json_t *
 ask_json(const char *key, const json_t *words)
@@ -84,7 +85,7 @@ survey_ask(struct deployment *d)
     d->containers = ask_json("containers", WORDS("ask_objects", "container", filter));
     d->secrets = ask_rows("secret", ROW("hawser.app.of", "hawser.app"));
     d->configs = ask_rows("config", ROW("hawser.cluster", "hawser.rotation"));
-    d->engine = ask_json("engine", WORDS("ask_docker", "info", "--format", ENGINE));
+    d->engine = ask_json("engine", WORDS("ask_docker", "info", "--format", OF_ENGINE));
     const struct outcome client =
         ask("client", WORDS("ask_docker", "version", "--format", "{{.Client.Version}}"));
 

@@ -1,4 +1,6 @@
 """HA_BACKUP reaches the databases' service, and `restore` founds a stack."""
+import shutil
+
 from harness import check
 import rotations
 
@@ -41,4 +43,24 @@ def a_repository_is_mounted_and_a_restore_needs_a_new_stack():
         check("/mnt/old" not in str(swarm.task()), "a restore that has ended is deployed again")
 
 
-CHECKS = (a_repository_is_mounted_and_a_restore_needs_a_new_stack,)
+def a_saved_file_is_restored_on_machines_with_other_addresses():
+    with rotations.Swarm(has_secrets=False) as swarm:
+        for name, text in {
+                "format": "1\n", "cluster": "00c0ffee\n", "members": "10.9.0.1 10.9.0.2\n",
+                "hawser.env": "STACK=shop\nPRIMARY_IP=10.9.0.1\nHA_BACKUP=/mnt\nHA_HBA_FILE=/a\n",
+                "files/HA_HBA_FILE": "#\n", "secrets/shop_ha_secret.2": "x",
+                "labels/shop_ha_secret.2": "", "settings": "[tags 10.9.0.2]\n"}.items():
+            swarm.write(f"saved/{name}", text)
+        saved = shutil.make_archive(f"{swarm.dir}/saved", "gztar", swarm.dir / "saved")
+        swarm.answer_of_task = lambda service, _: (
+            "failed", "exit (64)") if service["Spec"]["Name"].endswith("_machines") else None
+        swarm.status = RESTORED | {"cluster_id": "0123456789abcdef"}
+        said = swarm.hawser(f"restore --from {saved} --latest") + str(swarm.services("shop"))
+        said += next(swarm.dir.glob("restored/settings-*")).read_text()
+        yield from (f"no {wanted} in {said}" for wanted in (
+            "access rules and roles are in force", "HA_RESTORE_CLUSTER=00c0ffee",
+            "shop_ha_secret.2", "shop_pg_hba.conf_", "[tags 192.0.2.12]") if wanted not in said)
+
+
+CHECKS = (a_repository_is_mounted_and_a_restore_needs_a_new_stack,
+          a_saved_file_is_restored_on_machines_with_other_addresses)

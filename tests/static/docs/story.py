@@ -27,7 +27,7 @@ PARTS = {
     ("docs/guide/maintenance.md", "Rebooting a node"): [
         "swarm/a_drained_node_leaves_and_comes_back",
     ],
-    ("docs/guide/upgrades.md", "A minor version"): [
+    ("docs/guide/maintenance.md", "Updating Hawser and PostgreSQL"): [
         "packages/a_stack_of_the_last_release_is_updated_taken_back_and_patched",
         "swarm/an_image_is_built_anew_and_deployed",
         "swarm/an_image_is_rolled_out_with_hand_over",
