@@ -31,6 +31,7 @@ done
 # here; its findings in the agents' status; and those in Swarm's tasks.
 declare -A set_in=() extra=() seen=() swarm=()
 reader='' # the image that has hadeploy and hactl
+REGISTRY_LOGIN='' # the option that gives Swarm this user's login
 
 # A message; if it begins with the name of a variable from a file, with that file and line before it.
 with_line() {

@@ -64,8 +64,8 @@ advise_ssh() {
 # $1: the node; $2: its address; $3: the image's name; $4: its pin, under which the node may have it already.
 send_image() {
     local sum='{{.RootFS.Layers}} {{.Created}} {{.Config.Env}} {{.Config.Entrypoint}} {{.Config.Cmd}}' there
-    there=$(over_ssh "$2" "docker tag ${4@Q} ${3@Q}; docker image inspect --format '$sum' ${3@Q}" 2>/dev/null </dev/null) ||
-        true
+    there=$(over_ssh "$2" "docker tag ${4@Q} ${3@Q}; docker image inspect --format '$sum' ${3@Q}" \
+        2>/dev/null </dev/null) || true
     doing "sending $3 to $1"
     {
         { [ "$there" = "$(docker image inspect --format "$sum" "$3")" ] ||

@@ -65,7 +65,8 @@ name_new_stack() {
 }
 
 own_lines() {
-    [ ! -e "${option[env_file]}" ] || tr -d '\r' <"${option[env_file]}" | grep -vE '^\s*(#|$)' | grep -vxF "$SHIPPED_LINES" || true
+    [ ! -e "${option[env_file]}" ] ||
+        tr -d '\r' <"${option[env_file]}" | grep -vE '^\s*(#|$)' | grep -vxF "$SHIPPED_LINES" || true
 }
 
 decide_on_draft() {
@@ -120,7 +121,8 @@ keep_first_file() {
     [[ -z ${option[notify]} || $(peek NOTIFY_SECRET) = "$(name_of_receivers)" ]] || name=NOTIFY_SECRET
     [[ -z ${option[failover]} || $(peek HA_FAILOVER) = "${option[failover]}" ]] || name=HA_FAILOVER
     [[ -z $backup || $(peek HA_BACKUP) = "${backup#none}" ]] || name=HA_BACKUP
-    [ -z "$name" ] || die "${option[env_file]} exists, has another $name, and is never overwritten. Edit it, or move it away"
+    [ -z "$name" ] ||
+        die "${option[env_file]} exists, has another $name, and is never overwritten. Edit it, or move it away"
     say "${option[env_file]} exists, and stays as it is"
     load_release
     decide distribute brings=images,unless_pulled

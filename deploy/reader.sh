@@ -50,7 +50,8 @@ find_twin() {
 find_reader() {
     local image
     for image in ${option[has_release]:+"${option[image_of_database]}"} "$1"; do
-        [ "$(docker image inspect --format '{{index .Config.Labels "hawser.hadeploy"}}' "$image")" = "$PROTOCOL" ] || continue
+        [ "$(docker image inspect --format '{{index .Config.Labels "hawser.hadeploy"}}' "$image")" = "$PROTOCOL" ] ||
+            continue
         reader=$image
         break
     done
@@ -200,7 +201,8 @@ look() {
 # $1: container or service; $2: which one. The lists are its variables, or its labels.
 find_running_members() {
     RUNNING_MEMBERS=$(docker "$1" inspect "$2" 2>/dev/null |
-        sed -nE '/"PreviousSpec"/,$d; s/^ *"(hawser\.)?(PRIMARY|REPLICAS|WITNESS|READER)_IPS?(=|": ")([^"{]*)".*/\4/p') || true
+        sed -nE '/"PreviousSpec"/,$d
+            s/^ *"(hawser\.)?(PRIMARY|REPLICAS|WITNESS|READER)_IPS?(=|": ")([^"{]*)".*/\4/p') || true
     export RUNNING_MEMBERS
 }
 

@@ -153,7 +153,8 @@ fetch_ca() {
     deploy_in_turn "$1"
     until=$((SECONDS + CA_SECONDS))
     until ask_for_ca; do
-        [ "$SECONDS" -lt "$until" ] || die "no agent tells its CA certificate, and HAProxy was not deployed: $(me status)"
+        [ "$SECONDS" -lt "$until" ] ||
+            die "no agent tells its CA certificate, and HAProxy was not deployed: $(me status)"
         meanwhile 1
     done
 }
@@ -183,8 +184,9 @@ make_network() {
         seen=([overlap]='')
         judge "$scratch/network"
         [[ -n ${seen[overlap]} && ${#busy[@]} -lt $NETWORK_TRIES ]] || break
-        [ ${#busy[@]} -gt 0 ] || warn "Swarm's address pool overlaps with the machines' addresses at ${seen[overlap]}." \
-            "This stack gets another subnet; for other stacks, only a new Swarm with --default-addr-pool cures that"
+        [ ${#busy[@]} -gt 0 ] ||
+            warn "Swarm's address pool overlaps with the machines' addresses at ${seen[overlap]}." \
+                "This stack gets another subnet; for other stacks, only a new Swarm with --default-addr-pool cures that"
         remove network "${STACK}_default"
         busy+=("${STACK}_check_$$_${#busy[@]}")
         create_network --subnet "${seen[overlap]}" "${busy[-1]}" >/dev/null || no_answer

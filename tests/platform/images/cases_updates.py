@@ -28,7 +28,7 @@ def pending_updates(machine, image):
 
 @only_full
 def a_rebuild_also_updates_the_packages_of_the_base(machine, note):
-    """A build without the cache, up to the stage with the packages. No registry has a base to pull."""
+    """Without the cache, up to the stage with the packages. No registry has a base to pull."""
     behind = pending_updates(machine, machine.builder.base_image("trixie"))
     if not behind:
         raise Skip("Debian has no update for a package of the base image at present")

@@ -129,7 +129,7 @@ def expel_and_rotate(lab, reader):
                             "gone")
     said = reader.shell("deploy/hawser rotate cluster", seconds=1500)
     check("hawser_ha_secret opens nothing" in said, said)
-    reader.shell(f"{hour.IN_DATABASE}hactl restart --force")
+    reader.shell(f"{hour.IN_DATABASE}hactl restart n1 n2 --force")
     reader.shell(f"sed -i 's/,{lost.ip}//' deploy/hawser.env; deploy/hawser deploy --wait")
     reader.shell(f"{hour.IN_DATABASE}hactl query -c 'CREATE TABLE afterwards ()'")
 
