@@ -77,24 +77,24 @@ take_from_live(const struct picture *p, const struct picture_member *m, json_t *
 {
     const bool is_raft_leader = m->id == p->core->raft.leader;
     const struct finding_kind *kind = findings_kind(get_text(said, "code"));
-    json_t *known = finding_with_id(list, get_text(said, "id"));
+    json_t *ours = finding_with_id(list, get_text(said, "id"));
     const bool is_its_own = strcmp(get_text(said, "reporter"), m->address) == 0;
 
-    if (known == NULL) {
+    if (ours == NULL) {
         if (is_raft_leader ? is_its_own || is_about_unwatched(p, said)
                            : is_its_own && !is_leaders_alone(said)) {
             (void)json_array_append_new(list, json_copy(said));
         }
         return;
     }
-    if (get_int(known, "since_ms") == 0 || get_int(said, "since_ms") < get_int(known, "since_ms")) {
-        put_int(known, "since_ms", get_int(said, "since_ms"));
+    if (get_int(ours, "since_ms") == 0 || get_int(said, "since_ms") < get_int(ours, "since_ms")) {
+        put_int(ours, "since_ms", get_int(said, "since_ms"));
     }
-    causes_recall(known, said, (int64_t)p->wall_ms);
+    causes_recall(ours, said, (int64_t)p->wall_ms);
     /* Only Raft's leader knows every reason why nobody is appointed. */
     if (is_raft_leader && kind != NULL && kind->problem == PROBLEM_NO_PRIMARY) {
-        (void)json_object_del(known, "command");
-        (void)json_object_update(known, said);
+        (void)json_object_del(ours, "command");
+        (void)json_object_update(ours, said);
     }
 }
 
