@@ -4,6 +4,7 @@ It answers Docker's HTTP interface on a socket of its own, so the client reads t
 templates, as it does for a user. Tasks start at once. No container runs: `docker-in-model` hands
 those commands to `command()`, and runs the hadeploy of a build.
 """
+import contextlib
 import copy
 import hashlib
 import http.server
@@ -59,6 +60,10 @@ def id_of(thing):
 
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
+
+    def handle(self):
+        with contextlib.suppress(ConnectionError):  # a client may end without reading all
+            super().handle()
 
     def answer(self):
         url = urllib.parse.urlsplit(re.sub(r"^/v[0-9.]+/", "/", self.path))
