@@ -143,8 +143,9 @@ def test_both_scripts_give_the_same_services_and_refusals(seed, tmp_path):
             before = copy.deepcopy((engine.state, engine.registry))
             new, said = outcome(engine, words, tmp_path / "new/deploy/hawser")
             engine.state, engine.registry = copy.deepcopy(before)
+            # Without WITNESS_IPS, the old script can crash on --witness beside HA_TLS_DIR.
             old, had_said = outcome(engine, words, tmp_path / "old/deploy/hawser",
-                                    BUILD=f"{tree}/build")
+                                    BUILD=f"{tree}/build", WITNESS_IPS="")
             print(words, old["status"], text, had_said, said, sep="\n")
             assert new == old
             if n % FILES_OF_A_STATE == 0:
