@@ -158,6 +158,21 @@ def a_survey_that_is_cut_short_or_times_out_refuses_the_deployment():
             yield "it was deployed all the same"
 
 
+def an_update_that_breaks_off_at_any_step_can_be_repeated():
+    with deployed() as swarm:
+        swarm.write("hba", "host all all all reject\n")
+        swarm.hawser("deploy", HA_HBA_FILE="hba")
+        configs = swarm.task()["Configs"]
+        release_files(swarm, 2)
+        for step in "tag pgpool", "config inspect", "tag hawser-pgpool", "stack deploy":
+            with with_client(swarm, f'[[ $* != "{step}"* ]] || {{ $real "$@"; exit 1; }}'):
+                check(swarm.run("update", program=swarm.program).returncode != 0, step)
+        done = swarm.run("update", program=swarm.program)
+        check(done.returncode == 0 and swarm.task()["Configs"] == configs, done.stderr)
+        yield from (f"{name} has the former image" for name in ("database", "pgpool")
+                    if f"{name}:2" not in runs(swarm, name)["RepoTags"])
+
+
 def docker_reads_no_file_of_this_machine():
     """As a snap, it has a /tmp of its own."""
     with deployed() as swarm:
@@ -205,5 +220,6 @@ CHECKS = (a_moved_tag_is_rolled_out_and_the_printed_command_goes_back,
           an_update_goes_through_the_registry_of_the_file,
           an_update_names_an_own_image_and_refuses_damage_and_a_lost_extension,
           a_survey_that_is_cut_short_or_times_out_refuses_the_deployment,
+          an_update_that_breaks_off_at_any_step_can_be_repeated,
           docker_reads_no_file_of_this_machine, a_restart_waits_for_a_standby_that_replays,
           the_plan_names_networks_and_bounds, init_writes_the_members_and_the_starting_settings)
