@@ -125,6 +125,8 @@ def cut_power(*disks: Disk) -> None:
             stack.callback(os.close, fds[-1])
             disk.check_is_own(fds[-1])
         for disk in disks:
+            disk.node.fall_silent()
+        for disk in disks:
             disk.node.init.kill()
         for disk, fd in zip(disks, fds):
             disk.node.power_off()

@@ -33,6 +33,7 @@ BIN = os.path.dirname(PSQL)
 PG_MAJOR = int(BIN.split("/")[-2]) if BIN else 0  # what an agent finds here, too
 DATABASE, WITNESS = shipped.environment("database"), shipped.environment("witness")
 FAILOVER, LEASE_MS = DATABASE["HA_FAILOVER"], int(DATABASE["HA_LEASE_MS"])
+SILENCE = ("priority", "1")  # the routing rule of a node without power
 PF_EXITING = 4  # among the flags of /proc/PID/stat
 
 # Each secret's variable, and its file, which is named as in deploy/stack.yml.
@@ -171,6 +172,10 @@ class Node:
         has one: shared memory of a Pgpool or PostgreSQL that was killed ends with the node."""
         if self.init and self.init.alive():
             return
+        if run("ip", "-n", self.ns, "rule", "list", *SILENCE).stdout:
+            # The sockets have outlived their processes, and would still send what they hold.
+            run("ip", "netns", "exec", self.ns, "ss", "--kill", "--tcp", check=False)
+            run("ip", "-n", self.ns, "rule", "del", *SILENCE)
         os.makedirs(self.dir, exist_ok=True)
         os.makedirs(f"{self.dir}/data", exist_ok=True)
         hosts = f"{self.lab.dir}/hosts"  # names that the nodes know, if a lab has any
@@ -197,9 +202,15 @@ class Node:
         self.lab.save()
         self.on_boot()
 
+    def fall_silent(self) -> None:
+        """Until the next boot no packet leaves the node, not even a TCP reset."""
+        run("ip", "-n", self.ns, "rule", "add", *SILENCE, "blackhole", check=False)
+
     def power_off(self):
-        """Everything on the node dies at once, as with a pulled plug."""
+        """Everything on the node dies at once and without a word, as with a pulled plug."""
         if self.init:
+            self.fall_silent()
+
             def is_off():
                 self.kill_agent(signal.SIGCONT)  # nsenter may stop itself late
                 self.init.kill()
