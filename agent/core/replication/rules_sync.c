@@ -106,9 +106,25 @@ note_confirmed(struct core *core, uint64_t lsn)
     }
 }
 
+/* The standby lacked WAL at the look before, and has confirmed nothing since. The walsender of a
+ * lost machine goes on streaming until wal_sender_timeout. Position 0 shows no progress: that
+ * standby has yet to replay the fork (decision 55). */
+static bool
+is_silent(const struct pg_sync *before, const char *address, uint64_t flush_lsn)
+{
+    for (uint32_t i = 0; flush_lsn != 0 && flush_lsn < before->lsn && i < before->n; i++) {
+        if (strcmp(before->standbys[i].address, address) == 0) {
+            return before->standbys[i].flush_lsn == flush_lsn;
+        }
+    }
+    return false;
+}
+
 void
 sync_on_facts(struct core *core, const struct pg_sync *seen)
 {
+    const struct pg_sync before = core->sync.seen;
+
     core->sync.seen = *seen;
     judge_override(core);
     if (sync_is_applied(core) && seen->lsn != 0 && core->sync.n_applied < LOOKS_APPLIED) {
@@ -122,7 +138,9 @@ sync_on_facts(struct core *core, const struct pg_sync *seen)
         const struct member *m = state_member_at(&core->state, seen->standbys[i].address);
 
         if (m != NULL) {
-            note_streaming(core, m);
+            if (!is_silent(&before, m->address, seen->standbys[i].flush_lsn)) {
+                note_streaming(core, m);
+            }
             note_confirmed(core, seen->standbys[i].flush_lsn);
         }
     }

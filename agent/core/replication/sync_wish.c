@@ -14,7 +14,7 @@
 #include "store/state/sync.h"
 #include "store/state/voters.h"
 
-#define AWAY_MS 3000               /* one that streams no more is waited for so long */
+#define AWAY_MS 3000               /* one that is gone or silent is waited for so long */
 #define JOIN_LAG_BYTES (16U << 20) /* a standby further behind would hold up every commit */
 
 /* One that has become a reader is a stranger here, like one that was removed. */
@@ -165,9 +165,9 @@ present(const struct core *core, uint64_t told)
     for (size_t i = 0; i < state_slots(&core->state); i++) {
         const struct member *m = &core->state.members[i];
         const bool is_told = (told >> i & 1) != 0;
+        const bool may_join = is_close(core, m->address) && !core->sync.replays[i].holds_commits_up;
 
-        if (is_told ? was_streaming_lately(core, i)
-                    : is_close(core, m->address) && !core->sync.replays[i].holds_commits_up) {
+        if (was_streaming_lately(core, i) && (is_told || may_join)) {
             set |= 1ULL << i;
         }
     }

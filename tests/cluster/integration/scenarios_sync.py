@@ -252,3 +252,18 @@ def foreign_standby_names_cost_no_promised_write(run):
         n.process("walreceiver").kill(signal.SIGCONT)
     labs.wait_for("a commit", lambda: n1.sql("INSERT INTO t VALUES (2) RETURNING i", check=False),
                   60)
+
+
+@scenario
+def commits_go_on_without_a_standby_that_is_lost_in_silence(run):
+    """PostgreSQL never gives its walsender up here. A standby with nothing to confirm stays."""
+    lab = cluster(run, "on", nodes=2, witnesses=1, lease_ms=6000,
+                  env={"POSTGRESQL_CONF": "wal_sender_timeout=0"})
+    primary, standby = lab.databases
+    labs.holds_for("an idle standby counts", lambda: sync_of(lab)["commits"] == "held", 5)
+    standby.power_off()
+    primary.sql("CREATE TABLE t (i int)")
+    wait_commits(lab, "asynchronous")
+    check(primary.sql("SELECT count(*) FROM pg_stat_replication") == "1", "the loss was not silent")
+    standby.start()
+    wait_commits(lab, "held")

@@ -635,6 +635,32 @@ remote_apply_does_not_wait_for_ever_for_a_paused_standby(void **unused)
     }
 }
 
+/* Its walsender stays, as after a loss of power. Only `on` may go on without it. */
+static void
+a_standby_that_confirms_nothing_counts_as_away(void **unused)
+{
+    static const uint8_t MODES[] = {SYNC_ON, SYNC_STRICT, SYNC_QUORUM};
+
+    (void)unused;
+    for (size_t i = 0; i < sizeof MODES; i++) {
+        begin(3, 1, MODES[i], 0);
+        const struct sim_sync *sync = &lab.nodes[0].pg.sync;
+
+        lab.nodes[1].node_frozen_until = lab.sim->now + 12000 * SIM_MS;
+        lab_run(&lab, 2500);
+        assert_int_equal(sync->told.count, 1);
+        lab_run(&lab, 3500);
+        const uint64_t version = sync->told.version;
+
+        assert_true(sync->senders[1].is_on);
+        assert_int_equal(sync->told.count, MODES[i] != SYNC_ON);
+        lab_run(&lab, 5000);
+        assert_int_equal(sync->told.version, version);
+        lab_run(&lab, 10000);
+        assert_int_equal(sync->told.count, 1);
+    }
+}
+
 /* In a ring of five without its primary, only the two in the middle reach a majority. */
 static void
 a_member_that_gets_no_lease_is_replaced(void **unused)
@@ -682,6 +708,7 @@ main(void)
         TEST(sync_on_without_a_standby_promotes_none),
         TEST(a_second_failure_needs_no_operator_where_nothing_is_lost),
         TEST(remote_apply_does_not_wait_for_ever_for_a_paused_standby),
+        TEST(a_standby_that_confirms_nothing_counts_as_away),
         TEST(a_member_that_gets_no_lease_is_replaced),
     };
 
