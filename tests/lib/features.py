@@ -73,6 +73,11 @@ IN_CI = {
                                    "gateway with_balancing_a_failed_commit_is_never_a_success",
                                    "gateway newer_clients_log_in_at_pgpool"],
     "planned work at Pgpool-II": ["gateway a_switchover_ends_sessions_between_their_transactions"],
+    "a failover at Pgpool-II": [
+        "gateway logins_wait_through_a_failover_that_replaces_no_idle_process",
+        "gateway all_reports_of_pgpool_name_the_real_server",
+        "gateway pcp_commands_change_the_table_as_they_change_pgpools_own",
+        "gateway wrong_pcp_messages_change_nothing"],
     "the read port": ["gateway the_read_port_spreads_whole_sessions_behind_the_same_door"],
     "cancel requests behind one address": ["gateway a_cancel_request_works_at_either_gateway"],
     "PgBouncer": ["gateway pgbouncer_lets_in_the_roles_that_postgresql_would",

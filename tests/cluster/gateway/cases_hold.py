@@ -120,7 +120,7 @@ def next_pid(gateway):
 
 
 @sharing
-def a_switchover_replaces_pgpools_children_once_at_most(run, lab):
+def a_switchover_replaces_no_idle_child_of_pgpool(run, lab):
     gateway, new = lab.gateways[0], others(lab, settle(lab))[0]
     with ThreadPoolExecutor() as threads:
         held = hold(lab, new)
@@ -130,7 +130,7 @@ def a_switchover_replaces_pgpools_children_once_at_most(run, lab):
         check(login.result().value("SELECT host(inet_server_addr())") == new.ip, "another server")
     started = next_pid(gateway) - before
     run.note(f"{started} processes started")
-    check(started < 2 * 32, f"{started} processes started at a gateway with 32 sessions")
+    check(started < 32 / 2, f"{started} processes started at a gateway with 32 sessions")
 
 
 def hold(lab, new, meanwhile=lambda: None):

@@ -48,7 +48,7 @@ def balanced(run):
 
 def balancing(function):
     wrapped = share(balanced, function)
-    wrapped.is_on_second_cluster = True
+    wrapped.cluster_number = 1
     return wrapped
 
 
@@ -57,13 +57,29 @@ def in_flight(lab):
     return 0 if "HA_SYNC" in lab.env else 10
 
 
-def on_both(function):
+def on_both(function, first=sharing):
     """The scenario on a new installation, and a second one with balancing."""
     def again(run, lab):
         function(run, lab)
     again.__name__ = f"{function.__name__}_with_balancing"
     balancing(again)
-    return sharing(function)
+    return first(function)
+
+
+def one_port(run):
+    return shared(run, is_new=False, witnesses=2, failover="auto",
+                  pgpool_env={"PGPOOL_READ_PORT": ""})
+
+
+def with_one_port(function):
+    wrapped = share(one_port, function)
+    wrapped.cluster_number = 2
+    return wrapped
+
+
+def on_both_of_five(function):
+    """Each cluster has the older defaults, two witnesses, and reads at one port."""
+    return on_both(function, with_one_port)
 
 
 # ---- how it starts, and what its own tools and files say ----
@@ -147,7 +163,7 @@ def logins_reads_and_writes_go_where_they_belong(run, lab):
         check(done.stdout.strip() in servers, f"hactl {words}: {done.stdout}{done.stderr}")
 
 
-@balancing
+@on_both
 def our_pcp_says_what_pgpools_own_tools_say(_run, lab):
     """The oracle: node count, node info, detach, attach; the manual's commands as written."""
     g = lab.gateways[1]
@@ -171,6 +187,7 @@ def our_pcp_says_what_pgpools_own_tools_say(_run, lab):
     deafen(g)  # the agents, or else hapool, would attach it again before anybody has looked
     g.kill_agent(signal.SIGSTOP)
     # Pgpool restarts its PCP process a moment after each change, which ends the sessions there.
+    labs.wait_for("our attach to be taken", lambda: "rc 0" in ours(f"attach:{number}"), 10)
     labs.wait_for("our detach to be taken", lambda: "rc 0" in ours(f"detach:{number}"), 10)
     g.wait_detached(standby, 10)
     labs.wait_for("pcp_attach_node", lambda: g.tool("attach_node", number).returncode == 0, 10)
@@ -310,7 +327,7 @@ def a_stale_primary_is_never_attached_and_takes_no_write(run, lab):
     audit(lab, t, may_lose=in_flight(lab))
 
 
-@balancing
+@on_both_of_five
 def two_servers_whose_packets_are_dropped_at_once(run, lab):
     """The primary and a standby are black holes: the search must not hang on the second."""
     g = lab.gateways[0]
@@ -351,7 +368,7 @@ def look_up(lab, g, name):
     return p
 
 
-@balancing
+@on_both
 def a_primary_whose_packets_are_dropped_while_relations_are_looked_up(run, lab):
     """Pgpool asks the primary what it does not know of a relation; who waits there for an answer
     that never comes must keep nobody else waiting."""
@@ -394,7 +411,7 @@ def hear(gateway):
     gateway.exec("nft", "delete", "table", "inet", "quiet")
 
 
-@balancing
+@on_both_of_five
 def reads_go_on_while_there_is_no_primary(run, lab):
     """Paused, so nobody is appointed; the primary's node is off. One gateway is told by the agents,
     the other, which none of them reaches, hears it from its hapool."""
@@ -545,7 +562,7 @@ def a_gateway_restarted_in_the_middle_and_one_that_no_agent_reaches(run, lab):
     also.wait("W", begun, host=new.ip)
     g.wait_right()
     quiet.wait_right()
-    labs.wait_for("hapool to tell its repair", lambda: "repair:" in quiet.log_text())
+    quiet.wait_logged("repair:", f"port {gateways.PORT} leads to {new.ip}")
     quiet.wait_well()
 
     def is_unreached():  # a new Raft leader knows it when its first session has timed out

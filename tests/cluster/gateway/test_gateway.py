@@ -18,4 +18,4 @@ def place_type():
 
 
 test = collect.test_of(sorted(collect.scenarios(__file__, "cases_*.py"),
-                              key=lambda f: (f.__module__, hasattr(f, "is_on_second_cluster"))))
+                              key=lambda f: (f.__module__, getattr(f, "cluster_number", 0))))

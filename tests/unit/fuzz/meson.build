@@ -29,6 +29,7 @@ fuzz_targets = {
   'peer_identity': [net_dep],
   'pgbouncer_preload': [base_dep, openssl, threads,
     declare_dependency(sources: pgbouncer_preload_sources)],
+  'pgpool_pcp': [base_dep, declare_dependency(sources: pgpool_pure_sources + pgpool_table_sources)],
   'pgpool_preload': [base_dep, openssl, threads, declare_dependency(sources: pgpool_preload_sources,
     compile_args: ['-Ddlsym=fuzz_dlsym', '-Dexit=fuzz_exit'])],
   'pgpool_session': [base_dep, openssl, declare_dependency(sources: pgpool_copy_sources,

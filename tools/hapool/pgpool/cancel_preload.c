@@ -52,10 +52,10 @@ pass_on(const uint8_t *bytes, ssize_t n)
         request.code = htonl(USUAL_CANCEL_REQUEST);
     }
     (void)snprintf(hapool.sun_path, sizeof hapool.sun_path, "%s", path);
-    const bool is_done = connect(relay.fd, (struct sockaddr *)&hapool, sizeof hapool) == 0 &&
-                         send(relay.fd, &request, (size_t)n, MSG_NOSIGNAL) == n &&
-                         TEMP_FAILURE_RETRY(poll(&relay, 1, RELAY_MS)) == 1 &&
-                         recv(relay.fd, &answer, 1, 0) == 0;
+    const bool is_done =
+        preload_connect(relay.fd, (struct sockaddr *)&hapool, sizeof hapool) == 0 &&
+        send(relay.fd, &request, (size_t)n, MSG_NOSIGNAL) == n &&
+        TEMP_FAILURE_RETRY(poll(&relay, 1, RELAY_MS)) == 1 && recv(relay.fd, &answer, 1, 0) == 0;
 
     (void)close(relay.fd);
     return is_done;
