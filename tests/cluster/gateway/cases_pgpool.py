@@ -417,6 +417,7 @@ def reads_go_on_while_there_is_no_primary(run, lab):
     the other, which none of them reaches, hears it from its hapool."""
     told, quiet = lab.gateways
     deafen(quiet)
+    said = len(quiet.log_text())
     traffics = [lab.traffic(g.ip) for g in (told, quiet)]
     old = lab.wait_primary()
     for t in traffics:
@@ -431,7 +432,7 @@ def reads_go_on_while_there_is_no_primary(run, lab):
         check(not t.lines("W", let_go), "a write without a primary")
         run.note(f"longest read gap {t.gap_ms('R', let_go - 10**10):.0f} ms")
     check(not lab.writable(), "somebody was promoted during a pause")
-    labs.wait_for("hapool to tell its repair", lambda: f"detaching {old.ip}" in quiet.log_text())
+    labs.wait_for("hapool to tell its repair", lambda: "repair:" in quiet.log_text()[said:])
     check(lab.hactl("resume").returncode == 0, "hactl resume")
     old.start()
     hear(quiet)

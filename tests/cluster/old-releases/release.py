@@ -9,6 +9,7 @@ import lab as labs
 from harness import ROOT, Missing
 
 COMMIT = "5979ed81"
+LEVEL_8 = "5979ed81"
 LEVEL_7 = "d04ca5df"
 LEVEL_6 = "c2818c85"
 LEVEL_5 = "12ec0e0c"

@@ -1,4 +1,6 @@
 """Gateways and agents of different releases never work against each other."""
+import pytest
+
 import cases_hold
 import cases_quiet
 import clusters
@@ -76,3 +78,38 @@ def test_a_gateway_that_knows_no_hold_neither_blocks_nor_breaks_a_switchover(pla
     assert set(cut.answered) <= set(map(int, stored))
     assert primary.metric("hawser_holds_total") == 1
     assert primary.metric("hawser_holds_forced_total") == 0
+
+
+@pytest.mark.parametrize("agents", ["old", "new"])
+def test_gateways_with_either_table_of_servers_follow_side_by_side(place, agents):
+    """In 0.4.0, Pgpool-II had its own table."""
+    checkout = release.tree(release.LEVEL_8)
+    lab = gateways.GatewayLab(f"{place.dir}/c", gateways=2, lease_ms=4000, failover="auto",
+                              env={"HA_SYNC": "on"})
+    place.labs.append(lab)
+    if agents == "old":
+        release.use(lab, checkout)
+    cases_hold.found(lab)
+    new, old = lab.gateways
+    new.start()
+    lab.hapool = f"{checkout}/build/tools/hapool/hapool"
+    old.start()
+    for gateway in lab.gateways:
+        gateway.wait_right()
+    cases_quiet.wait_poolers(lab.primary(), "ready", "ready")
+    at_new, at_old = clients = cases_hold.begin_clients(lab, ["pausing"] * 2)
+    cases_quiet.switch_over(lab, lab.nodes[1])
+    cases_hold.go_on(clients)
+    assert not at_new.errors
+
+    lost = clusters.wait_settled(lab)
+    clusters.wait_commits(lab, "held")
+    lost.power_off()
+    successor = lab.wait_successor(lost)
+    cases_hold.go_on(clients)
+    wait_for("the agents to be content", lambda: lab.views()[0] == 0, 60, 0.5, saw=lab.views)
+    for client in clients:
+        client.stop()
+    stored = successor.sql("SELECT n FROM requests", database="shop").split()
+    assert {*at_new.answered, *at_old.answered} <= set(map(int, stored))
+    assert len(at_new.errors) <= 1 and "hapool: repair" not in new.log_text()
