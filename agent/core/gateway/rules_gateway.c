@@ -381,12 +381,14 @@ rules_gateway(struct core *core, struct effect_list *fx)
 {
     struct gateways_view *all = &core->gateways;
     const uint64_t before = all->version;
+    const bool was_handed_over = all->is_handed_over;
 
     if (core->state.is_vacant && core->state.handover != 0) { /* another may lead in a moment */
         all->handed_over_at = core->vacant_seen_at;
     }
     all->is_handed_over =
         all->handed_over_at.ms != 0 && !has_lasted(core, all->handed_over_at, HANDED_OVER_MS);
+    all->version += was_handed_over && !all->is_handed_over; /* the standbys are due */
     if (!core->raft.is_ready) {
         fall_silent(core, fx);
         return;

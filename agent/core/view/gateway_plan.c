@@ -140,6 +140,8 @@ gateway_is_on_probation(const struct gateway_facts *view, const struct gateway_t
     return is_it;
 }
 
+/* The clients of a hold log in right after a handover, so the standbys wait. During any attach,
+ * Pgpool 4.3.5 ends each login, and later versions delay it by a second. */
 static void
 add_attaches(const struct gateway_wish *wish,
              const struct gateway_facts *view,
@@ -150,6 +152,9 @@ add_attaches(const struct gateway_wish *wish,
 {
     const struct gateway_node *waiting = NULL;
 
+    if (wish->is_handed_over && wish->has_primary) {
+        return;
+    }
     for (uint32_t i = 0; i < view->n_nodes; i++) {
         const struct gateway_node *node = &view->nodes[i];
 

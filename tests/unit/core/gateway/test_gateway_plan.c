@@ -220,6 +220,24 @@ after_a_planned_stop_the_successor_is_attached_first(void **state)
 }
 
 static void
+after_a_planned_stop_the_standbys_wait_for_the_held_logins(void **state)
+{
+    struct gateway_wish wish = wanted("SPS");
+    const struct gateway_facts before = seen("PSS");
+    const struct gateway_facts after = seen("-P-");
+    struct gateway_tries tries = {0};
+    struct gateway_plan plan;
+
+    (void)state;
+    wish.is_handed_over = true;
+    gateway_make_plan(&wish, &before, &tries, mono_ms(1000), &plan);
+    assert_plan(&plan, "P1 ", RULE_GATEWAY_PRIMARY);
+    wish.is_handed_over = false;
+    gateway_make_plan(&wish, &after, &tries, mono_ms(5000), &plan);
+    assert_plan(&plan, "A0 A2 ", RULE_GATEWAY_ATTACH);
+}
+
+static void
 no_promotion_is_sent_while_pgpool_searches(void **state)
 {
     const struct gateway_wish wish = wanted("aPS");
@@ -244,6 +262,7 @@ main(void)
         cmocka_unit_test(differences_are_told_in_the_measured_order),
         cmocka_unit_test(a_gateway_that_does_not_balance_gets_one_server),
         cmocka_unit_test(after_a_planned_stop_the_successor_is_attached_first),
+        cmocka_unit_test(after_a_planned_stop_the_standbys_wait_for_the_held_logins),
         cmocka_unit_test(no_promotion_is_sent_while_pgpool_searches),
         cmocka_unit_test(a_gateway_of_another_cluster_is_left_alone),
         cmocka_unit_test(who_tells_a_promotion_alone_attaches_at_the_next_look),
