@@ -10,6 +10,7 @@ import sys
 
 import gateways
 import lab as labs
+from outages import listing_clients
 from plain import AS_POSTGRES
 
 PROGRAM = "/usr/bin/pg_autoctl"
@@ -67,6 +68,9 @@ class AutoFailoverLab(gateways.GatewayLab):
         self.monitor = self.nodes[-1]
         self.monitor.is_witness = True
         self.divisor, self.is_sync = DIVISORS[timing], is_sync
+
+    def usual_clients(self, **how):
+        return listing_clients(self, **how)
 
     def start(self):
         self.monitor.create("monitor")

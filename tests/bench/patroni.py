@@ -16,7 +16,9 @@ from plain import AS_POSTGRES
 
 HOSTS = [f"127.79.0.{n}" for n in (1, 2, 3)]
 TIMINGS = {"default": {}, "fast": {"ttl": 20, "loop_wait": 1, "retry_timeout": 3}}  # its least
-PACKAGES = "patroni etcd-server python3-etcd"
+PACKAGES = "patroni etcd-server python3-etcd haproxy"
+PROXY_PORT = 5000
+CHECK_MS = 250
 
 
 def require():
@@ -27,7 +29,8 @@ def require():
 def describe(timing):
     version = labs.run("patroni", "--version").stdout.split()[-1]
     settings = ", ".join(f"`{k}` {v}" for k, v in TIMINGS[timing].items()) or "its defaults"
-    return f"Patroni {version} has {settings}, etcd on each node, and no watchdog device"
+    return (f"Patroni {version} has {settings}, etcd on each node, no watchdog device, and an "
+            f"HAProxy that checks every {CHECK_MS} ms")
 
 
 def spawn(undo, log, *command):
@@ -120,12 +123,36 @@ class PatroniNode(labs.Node):
         return super().start()
 
 
+class PatroniProxy(gateways.HAProxy):
+    """One good check opens a server, and two failed ones end its sessions."""
+
+    def configuration(self):
+        return f"""
+            global
+                maxconn 200
+            listen primary
+                bind :{PROXY_PORT}
+                mode tcp
+                timeout connect 1s
+                timeout check 1s
+                timeout client 1h
+                timeout server 1h
+                retries 0
+                option httpchk GET /primary
+                default-server inter {CHECK_MS} fall 2 rise 1 on-marked-down shutdown-sessions
+            """ + "".join(f"server {n.name} {n.ip}:5432 check port 8008\n" for n in self.lab.nodes)
+
+
 class PatroniLab(gateways.GatewayLab):
     def __init__(self, directory, timing, is_sync=False, **more):
         super().__init__(directory, gateways=0, **more)
         self.nodes = [PatroniNode(self, n.number) for n in self.nodes]
         self.hosts = [n.ip for n in self.nodes]
         self.timing, self.is_sync = timing, is_sync
+        self.haproxies = [PatroniProxy(self, 1)]
+
+    def usual_clients(self, **how):
+        return self.traffic(self.haproxies[0].ip, PROXY_PORT, **how)
 
     def up(self):
         super().up()

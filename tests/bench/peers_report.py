@@ -42,27 +42,19 @@ def markdown(head, rows):
     return "".join(f"| {' | '.join(row)} |\n" for row in (head, ["---"] * len(head), *rows))
 
 
-def usual_client(runs):
-    """The peers ship no gateway, so theirs is the client that finds a new primary soonest."""
-    return "gateway" if any(run["gateway"] for run in runs) else "kept"
-
-
-def outage_table(result):
+def outage_table(result, client):
     seen = result["seen"]
-    names = list(seen)
-    return markdown(["what happens to the primary", names[0], "without its gateway", *names[1:]], [
-        [EVENTS[event], outage(seen[names[0]][event], "gateway"),
-         *(outage(seen[name][event], "kept") for name in names)]
+    return markdown([f"the {client} client", *seen], [
+        [EVENTS[event], *(outage(runs[event], client) for runs in seen.values())]
         for event in events_of(result)])
 
 
 def harm_table(result):
     """"" if nothing went wrong."""
     def harm(runs):
-        client = "gateway" if usual_client(runs) == "gateway" else "reconnecting"
         found = {"lost": sum(run["lost"] for run in runs),
                  "on a second primary": sum(run["late"] for run in runs),
-                 "times stuck": times(runs, client).count(None)}
+                 "times stuck": times(runs, "usual").count(None)}
         return ", ".join(f"{n:,} {what}" for what, n in found.items() if n) or "none"
     rows = [[EVENTS[event], *(harm(runs[event]) for runs in result["seen"].values())]
             for event in events_of(result)]
@@ -71,7 +63,7 @@ def harm_table(result):
 
 
 def text(result):
-    return "\n".join((outage_table(result),
+    return "\n".join((outage_table(result, "usual"), outage_table(result, "direct"),
                       harm_table(result) or "No cluster lost a write, or had a second primary.\n",
                       textwrap.fill(result["notes"], 120) + "\n"))
 
@@ -80,7 +72,7 @@ def headline(result):
     def cell(runs):
         errors = statistics.median_high(run["errors"] for run in runs)
         lost = sum(run["lost"] for run in runs)
-        return f"{outage(runs, usual_client(runs), has_range=False)} / {errors:,} / {lost:,}"
+        return f"{outage(runs, 'usual', has_range=False)} / {errors:,} / {lost:,}"
     seen = result["seen"]
     return markdown(["seconds without writes / errors / lost commits", *seen], [
         [EVENTS[event], *(cell(runs[event]) for runs in seen.values())]
@@ -93,8 +85,8 @@ def x_of(seconds):
 
 
 def bar(runs, colour, y):
-    found = times(runs, usual_client(runs))
-    label = outage(runs, usual_client(runs), has_range=False)
+    found = times(runs, "usual")
+    label = outage(runs, "usual", has_range=False)
     if not found or None in found:
         return [f'<text x="{LEFT + 4}" y="{y + 11}" fill="{colour}">{label}</text>']
     return [f'<rect x="{LEFT}" y="{y}" width="{x_of(statistics.median(found)) - LEFT:.1f}" '

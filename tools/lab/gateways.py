@@ -148,16 +148,18 @@ class HAProxy(labs.Node):
         self.name = f"h{number}"
         self.log = f"{self.dir}/haproxy.log"
 
-    def start(self, **_changes):
-        self.power_on()
+    def configuration(self) -> str:
         with open(f"{ROOT}/deploy/haproxy.cfg", encoding="utf-8") as f:
             text = f.read()
         for i, n in enumerate(self.lab.databases):
             text = text.replace(f"192.0.2.{11 + i}", n.ip)
         text = "".join(line for line in text.splitlines(True) if "192.0.2." not in line)
-        text = text.replace("/usr/local/etc/haproxy/ca.crt", self.lab.save_ca())
+        return text.replace("/usr/local/etc/haproxy/ca.crt", self.lab.save_ca())
+
+    def start(self, **_changes):
+        self.power_on()
         with open(f"{self.dir}/haproxy.cfg", "w", encoding="utf-8") as f:
-            f.write(text)
+            f.write(self.configuration())
         with open(self.log, "ab") as log:
             p = subprocess.Popen(
                 ["nsenter", "-t", str(self.init.pid), "-m", "-u", "-n", "-p", "haproxy", "-W",
