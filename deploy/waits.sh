@@ -143,12 +143,14 @@ wait_declared() {
 
 # ---- for the cluster ----
 
-# Commits would wait for that replay after the primary has handed over. The agent then decides again.
+# Commits would wait for that replay after the primary has handed over. The agent then decides again. A standby that
+# replays more slowly than the primary writes never catches up, so only a smaller backlog is progress.
 wait_for_replay() {
-    local until=$((SECONDS + PRIMARY_SECONDS)) moved_at=$SECONDS position='' standby
+    local shrunk_at=$SECONDS moved_at=$SECONDS position='' least='' standby
     while see_status || true; standby=${seen[readiness.awaits_replay_of]}; [ -n "$standby" ]; do
         [ "$position" = "${seen[replay]}" ] || position=${seen[replay]} moved_at=$SECONDS
-        if ((SECONDS >= until || SECONDS - moved_at >= OBSTACLE_SECONDS)); then
+        [[ -n $least && ${seen[backlog]} -ge $least ]] || least=${seen[backlog]} shrunk_at=$SECONDS
+        if ((SECONDS - shrunk_at >= PRIMARY_SECONDS || SECONDS - moved_at >= OBSTACLE_SECONDS)); then
             warn "$standby does not catch up with its replay, so commits may wait when the primary restarts"
             return
         fi
@@ -200,7 +202,7 @@ is_swarm_done() {
 
 # $1: the `declared` one, or `any`. $2: whether the job runs. $3: whether the members change.
 wait_for_primary() {
-    local until=$((SECONDS + PRIMARY_SECONDS)) since=$SECONDS n_tries=0 why said who=$PRIMARY_IP
+    local until=$((SECONDS + PRIMARY_SECONDS)) since=$SECONDS n_tries=0 why said who=$PRIMARY_IP done_so_far=''
     [ "$1" != any ] || who='a member'
     doing "waiting for $who to be the primary"
     while see_status || true; learn_cluster
@@ -212,6 +214,9 @@ wait_for_primary() {
         [ -n "${seen[cluster_id]}" ] || why=${seen[obstacle]:-no cluster answers yet}
         doing "waiting for $who to be the primary: $why"
         [[ -n ${seen[obstacle]:-} && -z $3 ]] && is_swarm_done "$2" || since=$SECONDS
+        # A holder that fails again and again repeats its positions.
+        [[ -n ${seen[head]} || $done_so_far = *"|${seen[work_of_holder]}|"* ]] ||
+            done_so_far+="|${seen[work_of_holder]}|" until=$((SECONDS + PRIMARY_SECONDS))
         ((SECONDS < until && SECONDS - since < OBSTACLE_SECONDS)) || give_up_primary "$2" "$why"
         if [[ -n ${seen[head]} && -z ${seen[obstacle]:-}${seen[is_moving]:-} ]] && { [ -z "$2" ] || is_declared; }; then
             [ -z "${seen[refusal_of_number]}" ] || die "${seen[refusal_of_number]}"

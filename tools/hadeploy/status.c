@@ -250,6 +250,20 @@ tell_primary(const json_t *status)
     }
 }
 
+/* The waits judge work that grows with the data by these. */
+static void
+tell_work(const json_t *status, const json_t *holder)
+{
+    const json_t *standby =
+        picture_member(status, picture_text(status, "readiness.awaits_replay_of"));
+
+    TELL("seen replay=%s", picture_text(standby, "replay_lsn"));
+    TELL("seen backlog=%lld", (long long)picture_int(standby, "replay_lag"));
+    TELL("seen work_of_holder=%s %lld",
+         picture_text(holder, "replay_lsn"),
+         (long long)picture_int(holder, "clone_percent"));
+}
+
 void
 tell_status(const json_t *status)
 {
@@ -271,9 +285,7 @@ tell_status(const json_t *status)
     TELL("seen changing=%s", changing(status));
     TELL("seen only_cluster=%s", status_cluster(status));
     TELL("seen is_restore_ignored=%s", status_ignores_restore(status) ? "1" : "");
-    TELL("seen replay=%s",
-         picture_text(picture_member(status, picture_text(status, "readiness.awaits_replay_of")),
-                      "replay_lsn"));
+    tell_work(status, holder);
     TELL("seen may_take_hours=%s", may_take_hours(status) ? "1" : "");
     tell_file(status);
     tell_primary(status);

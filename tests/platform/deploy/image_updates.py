@@ -1,6 +1,7 @@
 """An image is known by its content, and `update` brings a stack to new release files."""
 import contextlib
 import copy
+import itertools
 import re
 import shutil
 import subprocess
@@ -191,6 +192,16 @@ def a_restart_waits_for_a_standby_that_replays():
         later = {"BASH_FUNC_sleep%%": "() { SECONDS=$((SECONDS + 20)); }"}
         check("replay" not in swarm.hawser("deploy", **later), "nothing restarts, and it waits")
         yield from says(swarm.hawser("deploy", TZ="UTC", **later), "192.0.2.12 does not catch up")
+        healthy, looks = swarm.healthy_status(), itertools.count()
+
+        def catching_up():
+            left = 20 - next(looks)
+            healthy["members"][1] |= {"replay_lag": left, "replay_lsn": f"0/{100 - left}"}
+            return healthy | {"readiness": {"awaits_replay_of": "192.0.2.12" * (left > 0)}}
+        swarm.status, swarm.healthy_status = None, catching_up
+        said = swarm.hawser("deploy", TZ="GMT", **{
+            "BASH_FUNC_sleep%%": "() { [ $1 != 1 ] || SECONDS=$((SECONDS + 100)); }"})
+        check("does not catch up" not in said and next(looks) > 20, f"a long replay: {said}")
 
 
 def the_plan_names_networks_and_bounds():
