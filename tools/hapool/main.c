@@ -23,6 +23,7 @@
 #include "fence/refusal_log.h"
 #include "tools/hapool/calm.h"
 #include "tools/hapool/env.h"
+#include "tools/hapool/listing.h"
 #include "tools/hapool/pgbouncer/pgbouncer.h"
 #include "tools/hapool/pgpool/pgpool.h"
 #include "tools/hapool/pooler_log.h"
@@ -39,12 +40,14 @@ struct hapool {
     int signals;
     pid_t child;
     bool is_stopping;
-    bool is_root; /* it may be again, to read secrets that are root's alone */
+    int64_t drain_at; /* the pooler is told to stop then; 0 = that is not due */
+    bool is_root;     /* it may be again, to read secrets that are root's alone */
     struct hapool_wake wake;
     struct hapool_agents *agents;
     struct hapool_fact fact;
     bool has_news; /* `fact` may be out of date */
     struct calm calm;
+    struct listing listing;
     struct probe probe;
     struct tls_files tls;
     int64_t files_at;
@@ -228,7 +231,8 @@ learn(struct hapool *h)
 static struct probe_place
 probe_place_of(const struct hapool *h)
 {
-    return (struct probe_place){h->driver, &h->config, &h->fact, h->agents, h->child != 0};
+    return (struct probe_place){
+        h->driver, &h->config, &h->fact, h->agents, h->child != 0, h->listing.state};
 }
 
 static void
@@ -340,6 +344,30 @@ answer_agents(struct hapool *h)
     return is_awaiting_calm || (h->wake.hold_id != 0 && !h->wake.is_quiet);
 }
 
+/* Without a cluster there is nothing to serve to clients that remember this address. */
+static void
+stop_when_due(struct hapool *h, bool is_asked)
+{
+    if (!h->is_stopping) {
+        listing_follow(&h->listing, &h->config);
+    }
+    if (!h->is_stopping && h->listing.state == LISTING_LOST) {
+        hapool_say("end",
+                   "Docker has not entered this task under %s; Swarm starts another one",
+                   h->listing.name);
+        h->is_stopping = true; /* without the word that it leaves, so the agents miss it */
+        h->drain_at = clock_ms();
+    } else if (is_asked) {
+        h->drain_at = clock_ms() + (h->is_stopping ? 0 : listing_remembered_ms());
+        begin_to_stop(h);
+    }
+    if (h->drain_at != 0 && (clock_ms() >= h->drain_at || h->fact.reign == 0)) {
+        h->drain_at = 0;
+        h->driver->stop(&h->config, h->child);
+        h->wake.at = 0;
+    }
+}
+
 static int
 stay(struct hapool *h)
 {
@@ -353,13 +381,9 @@ stay(struct hapool *h)
             pooler_log_forward(clock_ms());
             pooler_log_report(clock_ms() + REFUSALS_REPORT_MS);
             hapool_say("end", "%s ended with %d", h->driver->title, status);
-            return h->is_stopping ? 0 : status == 0 ? 1 : status;
+            return h->is_stopping ? h->listing.state == LISTING_LOST : status == 0 ? 1 : status;
         }
-        if (is_stop(number)) {
-            begin_to_stop(h);
-            h->driver->stop(&h->config, h->child);
-            h->wake.at = 0;
-        }
+        stop_when_due(h, is_stop(number));
         if (h->has_news || clock_ms() >= h->wake.at) {
             learn(h);
         }
@@ -412,6 +436,7 @@ run(struct hapool *h)
         hapool_say("start", "%s", err.text);
         return 1;
     }
+    listing_follow(&h->listing, &h->config);
     const int status = stay(h);
 
     probe_end(&h->probe, h->agents);
@@ -437,7 +462,12 @@ health(const struct hapool *h)
         (void)printf("hapool has stood still for more than %d s\n", STANDSTILL_S);
         return 1;
     }
-    return h->driver->health(config);
+    const int status = h->driver->health(config);
+
+    if (status == 0) {
+        listing_note_health(config);
+    }
+    return status;
 }
 
 static int

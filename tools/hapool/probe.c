@@ -37,8 +37,12 @@ static void
 tell(struct probe *p, const struct probe_place *place, unsigned sessions_full, bool has_left)
 {
     const char *node = getenv("MY_NODE_HOSTNAME"); /* a container's own name tells nobody much */
+    const char *why = place->listing >= LISTING_MISSING
+                          ? "Docker has not entered it under the service's name, so it restarts"
+                          : p->why;
     char host[64] = "";
 
+    p->told_listing = place->listing;
     if (p->call != NULL) {
         call_end(p->call);
     }
@@ -49,9 +53,10 @@ tell(struct probe *p, const struct probe_place *place, unsigned sessions_full, b
     }
     text_make_printable(host);
     /* clang-format off */
-    p->call = hapool_agents_tell(place->agents, json_pack("{s:s,s:s,s:s,s:I,s:i,s:b}",
-        "host", host, "kind", place->driver->name, "why", p->why, "reign", (json_int_t)p->reached,
-        "sessions_full", (int)sessions_full, "has_left", has_left));
+    p->call = hapool_agents_tell(place->agents, json_pack("{s:s,s:s,s:s,s:I,s:i,s:b,s:b}",
+        "host", host, "kind", place->driver->name, "why", why, "reign", (json_int_t)p->reached,
+        "sessions_full", (int)sessions_full, "has_left", has_left,
+        "awaits_name", place->listing == LISTING_AWAITED));
     /* clang-format on */
 }
 
@@ -238,7 +243,8 @@ probe_follow(struct probe *p, const struct probe_place *place)
         hang_up(p);
     }
     if (p->phase == PROBE_IDLE) {
-        if (clock_ms() >= p->next_at || is_back) {
+        if (clock_ms() >= p->next_at || is_back ||
+            (place->listing != p->told_listing && fact->is_opened && !has_moved)) {
             begin(p, place);
         }
     } else if (!is_ready) {

@@ -16,6 +16,7 @@
 
 #include "tools/hapool/agents/agents.h"
 #include "tools/hapool/driver.h"
+#include "tools/hapool/listing.h"
 
 enum probe_phase { PROBE_IDLE = 0, PROBE_KNOCKS, PROBE_LOGS_IN, PROBE_ASKS };
 
@@ -32,6 +33,7 @@ struct probe {
     unsigned n_failures; /* in a row */
     char why[240];       /* the last one has failed; "" = it has not */
     char verdict[240];   /* of the answer so far */
+    enum listing_state told_listing;
     struct call *call;
 };
 
@@ -41,6 +43,7 @@ struct probe_place {
     const struct hapool_fact *fact;
     struct hapool_agents *agents;
     bool is_running; /* the pooler */
+    enum listing_state listing;
 };
 
 /* In each turn of the loop. It never waits. */

@@ -57,6 +57,7 @@ read_entry(const json_t *o, struct gateway_entry *g)
     copy_printable(g->why, sizeof g->why, get_text(o, "why"));
     g->sessions_full = n_full > 0 && n_full <= UINT16_MAX ? (unsigned)n_full : 0;
     g->reign = (uint64_t)json_integer_value(json_object_get(o, "reign"));
+    g->awaits_name = json_is_true(json_object_get(o, "awaits_name"));
     g->has_left = json_is_true(json_object_get(o, "has_left"));
     return g->kind < GATEWAY_KIND_COUNT && g->name[0] != 0;
 }
@@ -210,8 +211,9 @@ gateway_roll_way(const struct gateway_entry *g, struct gateway_primary primary, 
         (g->why[0] != 0 && mono_before(g->good_at, primary.since)) ||
         (g->reign < primary.reign && mono_sub(now, primary.earlier_seen_at) >= GATEWAY_FOLLOWS_MS);
 
-    return g->has_left || has_not_followed || silence_ms >= GATEWAY_DOUBT_MS ? GATEWAY_WAY_UNKNOWN
-                                                                             : GATEWAY_WAY_WORKS;
+    return g->has_left || g->awaits_name || has_not_followed || silence_ms >= GATEWAY_DOUBT_MS
+               ? GATEWAY_WAY_UNKNOWN
+               : GATEWAY_WAY_WORKS;
 }
 
 const char *
@@ -219,8 +221,9 @@ gateway_roll_why(const struct gateway_entry *g, struct mono now)
 {
     return g->has_left                         ? "it was stopped"
            : gateway_roll_has_vanished(g, now) ? "it has vanished"
-           : g->why[0] == 0                    ? "it has not reached the new primary yet"
-                                               : g->why;
+           : g->why[0] != 0                    ? g->why
+           : g->awaits_name ? "Docker has not entered it under the service's name yet"
+                            : "it has not reached the new primary yet";
 }
 
 json_t *
@@ -239,6 +242,7 @@ gateway_roll_json(const struct gateway_roll *roll, struct mono now)
         put_int(o, "good_ms", mono_sub(now, g->good_at));
         put_u64(o, "reign", g->reign);
         put_int(o, "sessions_full", g->sessions_full);
+        put_bool(o, "awaits_name", g->awaits_name);
         put_bool(o, "has_left", g->has_left);
         put_bool(o, "has_replaced", g->has_replaced);
         put_text(o, "why", g->why);

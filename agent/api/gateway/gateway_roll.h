@@ -36,6 +36,7 @@ struct gateway_entry {
     struct mono good_at;    /* its last probe that reached the primary */
     uint64_t reign;         /* of that primary */
     unsigned sessions_full; /* their number, while all are in use; else 0 */
+    bool awaits_name;       /* Docker has not entered the new task under its service's name yet */
     bool has_left;
     bool has_replaced; /* another one */
     char why[240];     /* its last probe has failed; "" = it has not */
