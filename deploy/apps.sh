@@ -17,8 +17,35 @@ as_superuser() {
 has_role() { as_superuser "SELECT count(*) FROM pg_catalog.pg_roles WHERE rolname = '$1'"; }
 has_database() { as_superuser "SELECT count(*) FROM pg_catalog.pg_database WHERE datname = '$1'"; }
 
-# The password's secret comes last, so a URL without it is of an interrupted run. $1: the role; $2 and $3: the
-# host and the port of its URL.
+# "" unless Swarm fills in the host for each task.
+template_of_host() { [[ $HOST_FOR_APPLICATIONS != *'{{'* ]] || echo "$HOST_FOR_APPLICATIONS"; }
+
+# $1: the role. The standard input has its URL, with any host.
+create_url_secret() {
+    local options=(--label "hawser.url.of=$1")
+    [ -z "$(template_of_host)" ] || options+=(--template-driver golang --label "hawser.host=$(template_of_host)")
+    sed "s/@[^:@]*:/@$HOST_FOR_APPLICATIONS:/" | docker secret create "${options[@]}" "${STACK}_url_$1" - >/dev/null
+}
+
+url_of() { printf 'postgresql://%s:%s@:%s/%s' "$1" "$2" "$3" "$1"; }
+
+# After a change of PGPOOL_LOCAL. $1: the role; $2: the port.
+renew_url() {
+    local secret=${STACK}_url_$1 password
+    if has_secret "$secret"; then
+        [ "$(label_of_secret "$secret" hawser.host)" != "$(template_of_host)" ] || return 0
+        if ! docker secret rm "$secret" >/dev/null 2>&1; then
+            warn "the secret $secret has the former host, and Docker changes no secret that is in use. Remove the" \
+                "application's service, repeat this command, and deploy the application again"
+            return
+        fi
+    fi
+    password=$(trap end_session EXIT; print_secret "${STACK}_password_$1")
+    [ -n "$password" ] || die "the password of $1 cannot be read; repeat this command"
+    url_of "$1" "$password" "$2" | create_url_secret "$1"
+}
+
+# The password's secret comes last, so a URL without it is of an interrupted run. $1: the role; $2: the port.
 create_app_secrets() {
     local password verifier role database
     role=$(has_role "$1") database=$(has_database "$1")
@@ -31,8 +58,7 @@ create_app_secrets() {
     password=$(random_text)
     verifier=$(printf '\0%s' "$password" |
         docker run --rm -i --network none --log-driver none --entrypoint "$HADEPLOY" "$reader" verifier)
-    printf 'postgresql://%s:%s@%s:%s/%s' "$1" "$password" "$2" "$3" "$1" |
-        docker secret create --label "hawser.url.of=$1" "${STACK}_url_$1" - >/dev/null
+    url_of "$1" "$password" "$2" | create_url_secret "$1"
     printf %s "$password" | docker secret create --label "hawser.app.of=$STACK" --label "hawser.app=$1" \
         --label "hawser.verifier=$verifier" "${STACK}_password_$1" - >/dev/null
 }
@@ -64,6 +90,7 @@ create_role_and_database() {
     end_session
 }
 
+# $1: the role; $2: the network; $3: the port.
 print_app() {
     doing ''
     cat >&3 <<END
@@ -74,7 +101,7 @@ services:
     environment:
       DATABASE_URL_FILE: /run/secrets/database_url
       # Or one by one, with the password in /run/secrets/database_password:
-      PGHOST: $2
+      PGHOST: $HOST_FOR_APPLICATIONS
       PGPORT: "$3"
       PGUSER: "$1"
       PGDATABASE: "$1"
@@ -88,7 +115,7 @@ services:
       net.ipv4.tcp_keepalive_intvl: 1
       net.ipv4.tcp_keepalive_probes: 4
 networks:
-  hawser: {external: true, name: ${STACK}_default}
+  hawser: {external: true, name: $2}
 secrets:
   database_url: {external: true, name: "${STACK}_url_$1"}
   database_password: {external: true, name: "${STACK}_password_$1"}

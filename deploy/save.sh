@@ -69,6 +69,8 @@ restore_secrets() {
         while IFS= read -r label; do [ -z "$label" ] || options+=(--label "$label"); done <"$saved/labels/${path##*/}"
         if has_secret "${path##*/}"; then
             say "note: the secret ${path##*/} exists, and stays as it is"
+        elif grep -q '^hawser\.host=' "$saved/labels/${path##*/}"; then # it was saved as one node sees it
+            create_url_secret "$(sed -n 's/^hawser\.url\.of=//p' "$saved/labels/${path##*/}")" <"$path"
         else
             docker secret create "${options[@]}" "${path##*/}" - <"$path" >/dev/null
         fi
@@ -120,6 +122,7 @@ prepare_restore_from_file() {
     ! grep -qF "$MASK" "$saved_settings" ||
         die "$saved_settings has $MASK in the place of secrets, and nothing was deployed. Write them there, or" \
             "remove those entries, and repeat this command"
+    decide look
     restore_secrets
     decide secrets
     [ -z "$(peek WITNESS_IPS)" ] || option[witness]=1

@@ -173,13 +173,13 @@ create_network() {
     echo "$subnets"
 }
 
-# For a new stack, in the place of `docker stack deploy`. A subnet that overlaps with the members' addresses is kept
+# Makes $1, in the place of `docker stack deploy`. A subnet that overlaps with the members' addresses is kept
 # busy until Swarm has chosen another one.
 make_network() {
     local busy=()
     mkdir -p "$scratch/network"
     while :; do
-        create_network --label "com.docker.stack.namespace=$STACK" "${STACK}_default" >"$scratch/network/subnets" ||
+        create_network --label "com.docker.stack.namespace=$STACK" "$1" >"$scratch/network/subnets" ||
             no_answer
         seen=([overlap]='')
         judge "$scratch/network"
@@ -187,7 +187,7 @@ make_network() {
         [ ${#busy[@]} -gt 0 ] ||
             warn "Swarm's address pool overlaps with the machines' addresses at ${seen[overlap]}." \
                 "This stack gets another subnet; for other stacks, only a new Swarm with --default-addr-pool cures that"
-        remove network "${STACK}_default"
+        remove network "$1"
         busy+=("${STACK}_check_$$_${#busy[@]}")
         create_network --subnet "${seen[overlap]}" "${busy[-1]}" >/dev/null || no_answer
     done

@@ -81,9 +81,10 @@ verb_add_app(struct deployment *d)
     }
     STEP("need_session");
     if (!names_contain(applications(d), name)) {
-        STEP("create_app_secrets", name, gateway, port_for_applications(gateway));
+        STEP("create_app_secrets", name, port_for_applications(gateway));
     }
     STEP("create_role_and_database", name);
+    STEP("renew_url", name, port_for_applications(gateway));
     if (same(gateway, "pgpool")) {
         STEP("decide", "admit_apps");
     }
@@ -95,7 +96,10 @@ verb_add_app(struct deployment *d)
     if (is_set("HA_BACKUP")) {
         TELL("say to keep that secret outside the cluster too: %s", me("save FILE"));
     }
-    STEP("print_app", name, gateway, port_for_applications(gateway));
+    STEP("print_app",
+         name,
+         local_is_on(d) ? local_network() : of_stack("default"),
+         port_for_applications(gateway));
 }
 
 /* Without the job, which could move the primary. */

@@ -211,6 +211,7 @@ check_gateways(struct deployment *d)
     const char *n_pgbouncers = get_or("PGBOUNCER_REPLICAS", "2");
 
     check_room(d);
+    local_check(d);
     for (char **name = items(listed("HAWSER_NETWORKS")); *name != NULL; name++) {
         if (swarm_find(d->swarm.networks, "Name", *name) == NULL &&
             swarm_find(d->swarm.networks, "Id", *name) == NULL) {
@@ -267,15 +268,22 @@ check_network(const struct deployment *d, const char *name, const char *cure)
     }
 }
 
+const char *
+own_networks(const struct deployment *d)
+{
+    return format("%s %s", of_stack("default"), local_is_on(d) ? local_network() : "");
+}
+
 void
 check_networks(const struct deployment *d)
 {
-    const char *own = of_stack("default");
-
-    check_network(
-        d,
-        own,
-        format("docker stack rm %s; docker network rm %s; and deploy again", get("STACK"), own));
+    for (char **own = items(own_networks(d)); *own != NULL; own++) {
+        check_network(d,
+                      *own,
+                      format("docker stack rm %s; docker network rm %s; and deploy again",
+                             get("STACK"),
+                             *own));
+    }
     if ((!is("gateway", "pgbouncer") && !is("PGPOOL_PUBLISH_MODE", "host")) ||
         (names_contain(d->gateways, "pgbouncer") && !is("PGBOUNCER_PUBLISH_MODE", "host"))) {
         check_network(d,

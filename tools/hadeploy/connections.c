@@ -88,6 +88,12 @@ keep_former_default(void)
     }
 }
 
+unsigned long
+connections_needed(unsigned long n_pgpools, unsigned long sessions)
+{
+    return n_pgpools * (sessions + GATEWAY_SPARE_CHILDREN + READ_SESSIONS_DEFAULT) + RESERVED;
+}
+
 void
 check_connections(const char *conf_file)
 {
@@ -102,7 +108,8 @@ check_connections(const char *conf_file)
                                     read_sessions("had_read_port", "had_read_sessions"));
     /* A file that a release has accepted, and what runs already, get a warning only. 0.1.0 accepted
      * every size, and had neither a read port nor PGPOOL_REPLICAS. */
-    const bool is_new_file = reads > 0 || n == number("PGPOOL_REPLICAS", 0);
+    const bool is_new_file =
+        reads > 0 || is_set("PGPOOL_LOCAL") || n == number("PGPOOL_REPLICAS", 0);
 
     if (n > 0 && n * each + RESERVED > most) {
         TELL("%s PGPOOL_NUM_INIT_CHILDREN=%lu: %sthe gateways can open %lu times %lu connections, "

@@ -79,6 +79,25 @@ judge_plan(const struct deployment *d)
     }
 }
 
+static void
+judge_switch(const struct deployment *d)
+{
+    const char *danger = format("PGPOOL_LOCAL is turned %s, so the service %s is made anew, and "
+                                "applications have no gateway for about half a minute",
+                                local_is_on(d) ? "on" : "off",
+                                of_stack("pgpool"));
+
+    if (!names_contain("deploy check", get("verb"))) {
+        TELL("fault %s. First type: %s", danger, me("deploy --wait --force"));
+    } else {
+        refuse_unless_forced(
+            local_is_on(d)
+                ? danger
+                : format("%s. Their URLs then fail until you repeat each `app add`", danger),
+            "Choose a quiet moment");
+    }
+}
+
 /* An earlier command's update ends first, and then all is decided anew. */
 static void
 await_earlier_update(const struct deployment *d)
@@ -128,6 +147,9 @@ deploy_check(struct deployment *d)
     versions_check(d);
     tell_plan(d);
     judge_plan(d);
+    if (local_is_switched(d)) {
+        judge_switch(d);
+    }
     end_if_faulty();
     probes_check_nodes(d);
     trials_in_tasks(d);
@@ -335,14 +357,21 @@ verb_deploy(struct deployment *d)
     if (names_contain(d->plan.restarts, "database") && is_set("head") && !is_set("force")) {
         STEP("wait_for_replay");
     }
-    if (!stack_runs(d) && swarm_find(d->swarm.networks, "Name", of_stack("default")) == NULL) {
-        STEP("make_network");
+    for (char **name = items(!stack_runs(d) || local_is_on(d) ? own_networks(d) : "");
+         *name != NULL;
+         name++) {
+        if (swarm_find(d->swarm.networks, "Name", *name) == NULL) {
+            STEP("make_network", *name);
+        }
     }
     STEP("keep_cluster", d->cluster_id, record_of(d, "cluster"));
     /* Gateways and job prove themselves with secrets that the agents of level 1 do not know. */
     if (service_of(d, "pgpool") != NULL && level_of(d, "pgpool") < 2) {
         TELL("say the agents are updated first, then the gateways");
         STEP("deploy_in_turn", deploy_agents(d));
+    }
+    if (local_is_switched(d)) {
+        STEP("remove", "service", of_stack("pgpool"));
     }
     deploy_all(d);
     if (d->has_other_members) {

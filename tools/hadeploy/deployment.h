@@ -213,6 +213,7 @@ long level_of(const struct deployment *d, const char *service);
 bool is_ours(const struct deployment *d, const char *service);
 void check_stack_there(const struct deployment *d);
 void check_gateways(struct deployment *d);
+const char *own_networks(const struct deployment *d);
 void check_networks(const struct deployment *d);
 bool subnet_has_member(const char *subnet);
 
@@ -233,6 +234,20 @@ bool job_has_news(const struct deployment *d);
 bool job_has_declared_primary(const struct deployment *d);
 bool job_is_in_file(const struct deployment *d);
 void job_deploy_apart(const struct deployment *d);
+
+/* ---- local.c ---- */
+
+bool local_is_on(const struct deployment *d);
+const char *local_network(void);
+/* A template, which Swarm fills in for each task. */
+const char *local_host(void);
+bool local_has_gateway(const json_t *node);
+/* The value for PGPOOL_LOCAL. That of the file stays if it tells the nodes apart. */
+int local_choose_position(const struct deployment *d);
+void local_add(json_t *stack);
+/* Whether the deployment turns it on or off, for which Swarm needs a new service. */
+bool local_is_switched(const struct deployment *d);
+void local_check(const struct deployment *d);
 
 /* ---- stack.c ---- */
 

@@ -117,6 +117,8 @@ const char *check_others_ports(void);
 
 /* From `n_pgpools`, `had_pgpools`, `had_children`, and `control`, the words of pg_controldata. */
 void check_connections(const char *conf_file);
+/* For so many gateways with a read port. */
+unsigned long connections_needed(unsigned long n_pgpools, unsigned long sessions);
 
 /* From `nodes`, lines of "name address label-of-database", and `labels`, of "node name=value".
  * The addresses of `expelled` need no node. */

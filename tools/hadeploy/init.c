@@ -3,12 +3,13 @@
  */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "tools/hadeploy/deployment.h"
 
 #define DATABASES_MAX 5
 #define PULL_SECONDS 600
-#define HEARTBEAT_SECONDS 30
+#define HEARTBEAT_SECONDS 10
 /* The answer is ANSWERED, plus 1 without IPVS, plus 2 with a public address. */
 #define LOOK_AT_MACHINE                                                                            \
     "answer=64\n"                                                                                  \
@@ -117,6 +118,28 @@ void
 verb_list_members(struct deployment *d)
 {
     (void)put_members(d);
+    if (local_is_on(d)) {
+        STEP("replace_line", "PGPOOL_LOCAL", format("%d", local_choose_position(d)));
+    }
+}
+
+/* The owner's own number of gateways stays, and an own certificate lacks their names. Returns how
+ * many gateways there will be. */
+static unsigned
+put_local_gateways(const struct deployment *d)
+{
+    unsigned n = 0;
+
+    EACH(node, d->swarm.nodes)
+    {
+        n += local_has_gateway(node);
+    }
+    if (n < 2 || !names_contain(d->gateways, "pgpool") ||
+        count(listed("PGPOOL_LOCAL PGPOOL_REPLICAS PGPOOL_DEPLOY_MODE HA_TLS_DIR")) > 0) {
+        return local_is_on(d) ? n : 2;
+    }
+    put_line("PGPOOL_LOCAL", format("%d", local_choose_position(d)));
+    return n;
 }
 
 void
@@ -136,10 +159,12 @@ verb_first_settings(struct deployment *d)
             put_line(row[1], row[shape]);
         }
     }
+    const int connections = (int)connections_needed(put_local_gateways(d), (unsigned)sessions);
+
     put_line("PGPOOL_NUM_INIT_CHILDREN", format("%d", sessions));
-    /* Others still get in when only one gateway is left, and the servers have room for both. */
+    /* Others still get in when only one gateway is left, and the servers have room for all. */
     put_line("HAWSER_APP_CONNECTIONS", format("%d", sessions * 3 / 4));
-    put_line("POSTGRESQL_CONF", format("max_connections=%d", sessions > 32 ? 3 * sessions : 100));
+    put_line("POSTGRESQL_CONF", format("max_connections=%d", MAX(3 * sessions, connections)));
     /* Another driver sends the logs elsewhere, or bounds them itself. */
     put_line("HAWSER_LOG_SIZE", same(picture_text(d->engine, "logs"), "json-file") ? "100MB" : "");
 }
@@ -220,5 +245,11 @@ verb_look_at_managers(struct deployment *d)
              "gives it more time: docker swarm update --dispatcher-heartbeat %ds",
              3 * heartbeat,
              HEARTBEAT_SECONDS);
+    } else if (heartbeat >= 2LL * HEARTBEAT_SECONDS) {
+        TELL(
+            "warn Swarm takes %lld s or more to move an application away from a lost machine. This "
+            "shortens that: docker swarm update --dispatcher-heartbeat %ds",
+            3 * heartbeat,
+            HEARTBEAT_SECONDS);
     }
 }

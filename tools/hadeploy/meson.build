@@ -2,9 +2,9 @@
 hadeploy = executable('hadeploy',
   'additions.c', 'apps.c', 'checks.c', 'cluster.c', 'compose.c', 'connections.c', 'deploy.c',
   'deployed_file.c', 'distribute.c', 'env_py.c', 'facts.c', 'files.c', 'images.c', 'init.c',
-  'job.c', 'kept.c', 'main.c', 'members.c', 'older_scripts.c', 'plan.c', 'policy.c', 'ports.c',
-  'prepare.c', 'probes.c', 'python.c', 'receivers.c', 'records.c', 'rotate.c', 'secrets.c',
-  'stack.c', 'status.c', 'survey.c', 'tasks.c', 'text.c', 'tree.c', 'trials.c', 'updates.c',
-  'values.c', 'versions.c',
+  'job.c', 'kept.c', 'local.c', 'main.c', 'members.c', 'older_scripts.c', 'plan.c', 'policy.c',
+  'ports.c', 'prepare.c', 'probes.c', 'python.c', 'receivers.c', 'records.c', 'rotate.c',
+  'secrets.c', 'stack.c', 'status.c', 'survey.c', 'tasks.c', 'text.c', 'tree.c', 'trials.c',
+  'updates.c', 'values.c', 'versions.c',
   install: true, install_dir: get_option('libdir') / 'hawser',
   dependencies: [shell_dep, hactl_dep, events_dep])

@@ -3,9 +3,7 @@
  */
 #include <string.h>
 
-#include "base/names.h"
-#include "tools/hactl/common/picture.h"
-#include "tools/hadeploy/hadeploy.h"
+#include "tools/hadeploy/deployment.h"
 
 #define AGENTS "database witness"
 #define SHOWN_MAX 200
@@ -119,7 +117,9 @@ add_options(struct plan *plan, const struct swarm *swarm, const struct service *
         const char *id = picture_text(attached, "Target");
         const char *name = picture_text(swarm_find(swarm->networks, "Id", id), "Name");
 
-        networks = same(name, of_stack("default")) ? networks : with(networks, " ", name);
+        networks = same(name, of_stack("default")) || same(name, local_network())
+                       ? networks
+                       : with(networks, " ", name);
     }
     if (names_contain(GATEWAYS, s->name) && swarm->networks != NULL) {
         is_named = add_if_different(plan,
@@ -174,7 +174,7 @@ add_difference(struct plan *plan, const struct swarm *swarm, const struct servic
             (void)add_if_different(plan, *list, fact(labels, label), wanted);
         }
     }
-    if (had_count != NULL) {
+    if (had_count != NULL && !same(fact(deploy, "mode"), "global")) {
         (void)add_if_different(
             plan, format("tasks of %s", s->name), number_at(had_count, "Replicas"), replicas);
     }

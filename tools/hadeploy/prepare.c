@@ -46,6 +46,7 @@ prepare_variables(struct deployment *d)
     d->kept = keep_settable();
     d->gateways = is("gateway", "both") ? "pgpool pgbouncer" : get("gateway");
     set("STACK", get_or("STACK", "hawser"));
+    set("HOST_FOR_APPLICATIONS", local_is_on(d) ? local_host() : items(d->gateways)[0]);
     d->running = variables_of(service_of(d, "database"));
     set("RUNNING_MEMBERS", listed_in_stack(d, MEMBERS));
     images_name(d);
@@ -75,10 +76,12 @@ count_gateways(struct deployment *d)
 
     EACH(node, d->swarm.nodes)
     {
-        machines = with(machines, " ", format("%s/%s", node_name_of(node), node_address(node)));
+        if (!local_is_on(d) || local_has_gateway(node)) {
+            machines = with(machines, " ", format("%s/%s", node_name_of(node), node_address(node)));
+        }
     }
     d->n_pgpools = strtoul(get_or("PGPOOL_REPLICAS", "1"), NULL, 10);
-    if (is("PGPOOL_DEPLOY_MODE", "global") && !is("gateway", "haproxy")) {
+    if (local_is_on(d) || (is("PGPOOL_DEPLOY_MODE", "global") && !is("gateway", "haproxy"))) {
         d->n_pgpools = count(machines);
     } else if (d->n_pgpools > 1 && d->n_pgpools >= count(machines)) {
         d->n_pgpools = count(machines);

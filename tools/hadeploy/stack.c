@@ -132,7 +132,8 @@ add_gateway(const struct deployment *d, json_t *stack, const char *kind)
         add_port(service,
                  get_or_preset("PGBOUNCER_SESSION_PORT"),
                  get_or("PGBOUNCER_PUBLISH_MODE", "ingress"));
-    } else if (d->n_pgpools > 1 && !same(picture_text(service, "deploy.mode"), "global")) {
+    } else if (d->n_pgpools > 1 && !local_is_on(d) &&
+               !same(picture_text(service, "deploy.mode"), "global")) {
         put(mapping_at(service, "deploy"), "replicas", format("%zu", d->n_pgpools));
         (void)json_object_set_new(
             mapping_at(service, "deploy.placement"), "max_replicas_per_node", json_integer(1));
@@ -272,6 +273,9 @@ stack_make(const struct deployment *d)
         if (is_set("HAWSER_LOG_SIZE")) {
             bound_log(service_in(stack, *name));
         }
+    }
+    if (local_is_on(d)) {
+        local_add(stack);
     }
     return stack;
 }

@@ -26,6 +26,7 @@ static const struct {
     {ALL, "PGPOOL_DEPLOY_MODE", NULL, NULL},
     {ALL, "PGPOOL_ENDPOINT_MODE", NULL, NULL},
     {ALL, "PGPOOL_REPLICAS", "^[1-8]$", "allowed: 1 to 8"},
+    {ALL, "PGPOOL_LOCAL", "^([1-6]|[Oo][Ff][Ff])$", "allowed: off, or 1 to 6"},
     {ALL, "HA_TLS_DIR", "^/", "not absolute; allowed: a directory that each node has"},
     {ALL, "PGDATA", "^/var/lib/postgresql/[^/.]", VOLUME},
     {ALL, "PGDATA", "!^/var/lib/postgresql/hawser(/|$)|/\\.\\./", VOLUME},

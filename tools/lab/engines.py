@@ -276,7 +276,9 @@ class Engines:
                        "prefix": self.prefix}, f)
         run("ip", "netns", "add", self.switch)
         run("ip", "-n", self.switch, "link", "set", "lo", "up")
-        run("ip", "-n", self.switch, "link", "add", "br0", "type", "bridge", "forward_delay", "0")
+        # A bridge would borrow the address of a port, and change it when that node goes off.
+        run("ip", "-n", self.switch, "link", "add", "br0", "address", "02:00:00:00:00:01", "type",
+            "bridge", "forward_delay", "0")
         run("ip", "-n", self.switch, "addr", "add", f"{NET}.1/24", "dev", "br0")
         run("ip", "-n", self.switch, "link", "set", "br0", "up")
         run("ip", "netns", "exec", self.switch, "nft", "-f", "-", input=TABLE)

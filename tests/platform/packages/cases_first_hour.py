@@ -283,7 +283,7 @@ def awkward_swarm(lab, reader):
     refused(reader, init, "from n2", "another node has written is not found")
     second.exec("umount", shared)
     said = reader.shell(init)
-    for text in ("docker node promote", "public address of n2,", "--dispatcher-heartbeat 30s",
+    for text in ("docker node promote", "public address of n2,", "--dispatcher-heartbeat 10s",
                  "new commits are on one machine only"):
         check(text in said, f"no {text!r} in: {said}")
     check(lines_of_file(reader).items() >= {**shipped.starting(2, 1), "HAWSER_MEMORY": "2GB",
