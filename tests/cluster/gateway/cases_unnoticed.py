@@ -1,4 +1,5 @@
 """Real applications at the usual port of Pgpool-II, through each kind of planned work."""
+import re
 import signal
 import statistics
 
@@ -6,7 +7,7 @@ from cases_hold import own, settle
 from cases_quiet import switch_over
 from gatewaylab import others
 from gateways import PORT, labs
-from harness import alone, check
+from harness import alone, check, only_full, read
 from real_applications import TWELVE, Application, unpack_servers
 
 ENOUGH = 8
@@ -43,20 +44,28 @@ def kinds_of_work(lab, address):
             update_of_the_gateway]
 
 
-@alone
-def most_applications_do_not_notice_planned_work(run):
+def name_address(lab, address):
+    """In place, because the applications have mounted the file."""
+    text = re.sub(r".* db\n", "", read(f"{lab.dir}/hosts")) + f"{address:15} db\n"
+    with open(f"{lab.dir}/hosts", "r+", encoding="ascii") as hosts:
+        hosts.write(text)
+
+
+def find_unharmed(run, make_work):
+    """-> for each piece of work, the applications without a failed request"""
     lab = own(run, gateways=2, failover="auto", pgpool_env={"PGPOOL_NUM_INIT_CHILDREN": "80"},
               env={"HA_SICK_MS": "60000", "POSTGRESQL_CONF": "max_connections=200"})
     unpack_servers(f"{lab.dir}/unpacked")
     address = f"{labs.NET}.250"
     route(lab, address, lab.gateways[0])
+    name_address(lab, address)
     lab.primary().sql("CREATE ROLE shop LOGIN PASSWORD 'shop' IN ROLE pg_monitor")
-    everybody = [Application(lab, name, f"{address}:{PORT}") for name in (*TWELVE, "hikari-guide")]
+    everybody = [Application(lab, name, f"db:{PORT}") for name in (*TWELVE, "hikari-guide")]
     for step in (Application.prepare, Application.begin_load, Application.wait_served):
         for application in everybody:
             step(application)
     unharmed = []
-    for work in kinds_of_work(lab, address):
+    for work in make_work(lab, address):
         settle(lab)
         before = [len(application.outcomes) for application in everybody]
         work()
@@ -71,7 +80,45 @@ def most_applications_do_not_notice_planned_work(run):
         rows = application.count_rows()
         check(rows is None or rows - application.rows_before >= application.outcomes.count(None),
               f"{application.name} has lost acknowledged rows")
+    return unharmed
+
+
+@alone
+def most_applications_do_not_notice_planned_work(run):
+    unharmed = find_unharmed(run, kinds_of_work)
     check(statistics.median(len(names & {*TWELVE}) for names in unharmed) >= ENOUGH,
           f"fewer than {ENOUGH} applications had no failed request")
     for name in ("hikari-guide", "pg-guide"):
         check(sum(name in names for names in unharmed) > len(unharmed) / 2, f"{name} notices")
+
+
+def kinds_of_updates(lab, address):
+    turns = list(lab.gateways)
+
+    def replace(is_local):
+        turns.reverse()
+        new, old = turns
+        new.stop_agent()
+        new.start(HA_GATEWAY_NAMES=f"tasks.pgpool,{new.name}" if is_local else "pgpool")
+        new.wait_right()
+        route(lab, address, new)
+        name_address(lab, new.ip if is_local else address)
+        old.agent.kill(signal.SIGTERM)
+        labs.wait_for("the gateway to end", lambda: not old.agent.alive(), 90)
+
+    def update_behind_one_address():
+        replace(False)
+
+    def update_of_a_local_gateway():
+        replace(True)
+    return [update_behind_one_address] * 3 + [update_of_a_local_gateway] * 4
+
+
+@only_full
+@alone
+def an_update_of_a_local_gateway_harms_no_more_applications(run):
+    """The fourth update only leads from one kind to the other."""
+    unharmed = find_unharmed(run, kinds_of_updates)
+    worse = {name for name in set.intersection(*unharmed[:3])
+             if sum(name in names for names in unharmed[4:]) < 2}
+    check(not worse, f"{worse} notice that the address changes")

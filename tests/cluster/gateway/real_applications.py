@@ -87,7 +87,9 @@ class Application:
             labs.write_private(f"{self.dir}/app.ini", GITEA.format(
                 dir=self.dir, port=self.port, address=address, database=self.database))
             shutil.chown(f"{self.dir}/app.ini", "nobody")
-        self.command = ["ip", "netns", "exec", f"{lab.prefix}-sw", *self.program()]
+        self.command = ["ip", "netns", "exec", f"{lab.prefix}-sw", "sh", "-c",
+                        'mount --bind "$0" /etc/hosts && exec "$@"', f"{lab.dir}/hosts",
+                        *self.program()]
         self.start()
         lab.writers.append(self)
 

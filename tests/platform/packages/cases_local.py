@@ -1,8 +1,12 @@
 """How applications find a gateway on real engines: their own machine's, or any other one."""
+import glob
 import json
+import os
+import tempfile
 import time
+from unittest import mock
 
-from harness import check, only_full, scenario
+from harness import Missing, check, only_full, scenario
 import cases_first_hour as hour
 import cases_recipe
 import cases_release
@@ -71,6 +75,31 @@ def docker_looks_up_the_own_gateway_first_and_then_any(run):
         follow_look_ups(lab)
     finally:
         lab.down(keep_logs=run.is_kept)
+
+
+def unpack_engine(suite, place):
+    """From this machine's mirror of Debian, beside the installed one."""
+    mirror = labs.run("apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian").stdout
+    labs.write_private(f"{place}/list", "deb [signed-by=/usr/share/keyrings/debian-archive-keyring"
+                                        f".gpg] {mirror.split()[0]} {suite} main\n")
+    os.makedirs(f"{place}/lists/partial")
+    apt = ["apt-get", *(f"-oDir::{option}" for option in (
+        f"Etc::SourceList={place}/list", "Etc::SourceParts=-", f"State::Lists={place}/lists",
+        f"Cache={place}"))]
+    labs.run(*apt, "update", "--error-on=any", timeout=300)
+    labs.run(*apt, "download", f"docker.io/{suite}", cwd=place, timeout=300)
+    labs.run("dpkg-deb", "--extract", *glob.glob(f"{place}/*.deb"), place)
+    if labs.run(f"{place}/usr/sbin/dockerd", "--version", check=False).returncode != 0:
+        raise Missing(f"the engine of {suite} does not run on this machine")
+
+
+@only_full
+def later_engines_look_up_in_the_same_order(run):
+    for suite in "trixie", "forky":
+        with tempfile.TemporaryDirectory(dir=engines.ROOM) as place:
+            unpack_engine(suite, place)
+            with mock.patch.dict(os.environ, PATH=f"{place}/usr/sbin:{os.environ['PATH']}"):
+                docker_looks_up_the_own_gateway_first_and_then_any(run)
 
 
 def gateways(lab):
