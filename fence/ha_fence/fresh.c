@@ -9,12 +9,14 @@
 
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "access/transam.h"
 #include "access/xact.h"
 #include "access/xlog.h"
 #include "catalog/catalog.h"
 #include "catalog/objectaccess.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_database.h"
 #include "executor/executor.h"
 #include "libpq/auth.h"
 #include "miscadmin.h"
@@ -23,8 +25,10 @@
 #include "replication/walsender.h"
 #include "tcop/utility.h"
 #include "utils/guc.h"
+#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
+#include "utils/syscache.h"
 #include "utils/timeout.h"
 #if PG_VERSION_NUM >= 140000
 #include "utils/wait_event.h"
@@ -160,9 +164,34 @@ shows_data(const PlannedStmt *stmt)
     return stmt->invalItems != NIL;
 }
 
+/* A primary renames no database that has a session, but replay does. Another database may have that
+ * name now, whose commits this session would never see. */
+static void
+end_if_renamed(void)
+{
+    if (!IsTransactionState()) {
+        return;
+    }
+    AcceptInvalidationMessages();
+    HeapTuple row = SearchSysCache1(DATABASEOID, ObjectIdGetDatum(MyDatabaseId));
+
+    if (!HeapTupleIsValid(row)) {
+        return;
+    }
+    if (strcmp(NameStr(((Form_pg_database)GETSTRUCT(row))->datname), MyProcPort->database_name) !=
+        0) {
+        ereport(FATAL,
+                (errcode(ERRCODE_ADMIN_SHUTDOWN),
+                 errmsg("terminating connection because database \"%s\" was renamed",
+                        MyProcPort->database_name)));
+    }
+    ReleaseSysCache(row);
+}
+
 static void
 fresh_executor_start(QueryDesc *query, int eflags)
 {
+    end_if_renamed();
     if (is_in_doubt() && shows_data(query->plannedstmt)) {
         refuse_or_warn();
     }
@@ -184,6 +213,7 @@ fresh_process_utility(PlannedStmt *stmt,
     const ProcessUtility_hook_type next =
         prev_process_utility != NULL ? prev_process_utility : standard_ProcessUtility;
 
+    end_if_renamed();
     if (is_in_doubt() && (IsA(stmt->utilityStmt, CopyStmt) || IsA(stmt->utilityStmt, CallStmt))) {
         refuse_or_warn();
     }
