@@ -14,6 +14,7 @@ base_lib = static_library('base',
   'require.c',
   'sftp.c',
   'text.c',
+  'units.c',
   include_directories: root_inc)
 base_dep = declare_dependency(link_with: base_lib, include_directories: root_inc)
 

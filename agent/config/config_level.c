@@ -6,6 +6,7 @@
 #include "agent/config/config_internal.h"
 #include "base/reason.h"
 #include "base/require.h"
+#include "base/units.h"
 
 /* What has become valid since level 5, the first that a release with the document had. A variable
  * that is new as a whole has its level in variables.def.
@@ -30,7 +31,13 @@ level_needed(const struct document_entry *entry)
     const struct config_variable *variable =
         variable_find(CONFIG_VARIABLES, entry->name, strlen(entry->name));
     uint8_t level = entry->section == DOCUMENT_AGENT && variable != NULL ? variable->level : 0;
+    char released[UNITS_TEXT_MAX];
 
+    /* A tag is stored as it was typed. */
+    if (entry->section == DOCUMENT_TAG && strcmp(entry->name, "delay") == 0 &&
+        units_respell(UNITS_SECONDS, entry->value, released)) {
+        return 9;
+    }
     for (size_t i = 0; i < HA_COUNT_OF(ADDED); i++) {
         const bool is_meant = ADDED[i].section == entry->section &&
                               strcmp(ADDED[i].name, entry->name) == 0 &&

@@ -1,11 +1,14 @@
 #include "agent/config/spelling.h"
 
 #include <ctype.h>
+#include <search.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "agent/config/variable.h"
+#include "base/memory.h"
 #include "base/names.h"
-#include "base/require.h"
+#include "base/units.h"
 
 #define WORDS_BYTES_MAX 64
 
@@ -34,6 +37,43 @@ word_at(const struct config_variable *v, uint8_t index)
     return memcpy(&copies[v - ROWS][word - v->words], word, len);
 }
 
+static int
+compare_texts(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+/* Each distinct text is kept once, for the life of the process. */
+static const char *
+lasting(const char *text)
+{
+    static void *all;
+    char **found = tfind(text, &all, compare_texts);
+
+    return *(found != NULL ? found
+                           : (char **)MUST(tsearch(MUST(strdup(text)), &all, compare_texts)));
+}
+
+static const char *
+with_released_unit(const struct config_variable *v, const char *value)
+{
+    const bool is_span = v->type == VARIABLE_INTERVAL || strcmp(v->name, "HA_BACKUP_KEEP") == 0;
+    const bool is_in_ms = strstr(v->name, "_MS") != NULL;
+    char text[UNITS_TEXT_MAX];
+    uint64_t seconds;
+
+    if ((is_span || v->type == VARIABLE_BYTES) &&
+        units_respell(is_span ? UNITS_SECONDS : UNITS_BYTES, value, text)) {
+        return lasting(text);
+    }
+    if (v->type == VARIABLE_NUMBER && (is_in_ms || strcmp(v->name, "HA_SLOT_TTL") == 0) &&
+        units_parse(UNITS_SECONDS, value, &seconds)) {
+        (void)snprintf(text, sizeof text, "%llu", seconds * (is_in_ms ? 1000ULL : 1));
+        return lasting(text);
+    }
+    return value;
+}
+
 const char *
 spelling_canonical(const char *name, const char *value)
 {
@@ -52,5 +92,5 @@ spelling_canonical(const char *name, const char *value)
             value++;
         }
     }
-    return value;
+    return with_released_unit(v, value);
 }

@@ -1,9 +1,9 @@
 /*
  * spelling.h - the one spelling of a variable's value that is stored, compared and passed on.
  *
- * A word may be typed in any letter case, and a number with leading zeros. Every program removes
- * that freedom where a value comes in, so that no later reader has to know of it: not a script,
- * Docker, libpq, or an agent of an earlier release.
+ * A word may be typed in any letter case, and a number with leading zeros or with any unit of
+ * base/units.h. Every program removes that freedom where a value comes in, so that no later reader
+ * has to know of it: not a script, Docker, libpq, or an agent of an earlier release.
  *
  * Threads: one at a time.
  */

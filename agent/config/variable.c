@@ -1,13 +1,13 @@
 #include "agent/config/variable.h"
 
 #include <ctype.h>
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "base/require.h"
+#include "base/units.h"
 
 #define INTERVAL_MAX_S (366 * 86400U)
 
@@ -43,29 +43,15 @@ config_parse_number(
     return *out >= min && *out <= max ? HA_OK : out_of_bounds(name, value, allowed, err);
 }
 
-/* A number and, maybe, kB, MB or GB (powers of 1024, as PostgreSQL counts). */
 static int
 parse_bytes(const char *name, const char *value, uint64_t *out, struct err *err)
 {
-    static const struct {
-        const char *text;
-        unsigned shift;
-    } units[] = {{"", 0}, {"B", 0}, {"kB", 10}, {"MB", 20}, {"GB", 30}};
-    const unsigned long long max = 1ULL << 50;
-    char *end = NULL;
-    unsigned long long number;
-
-    errno = 0;
-    number = isdigit((unsigned char)value[0]) ? strtoull(value, &end, 10) : 0;
-    for (size_t i = 0; end != NULL && errno == 0 && i < HA_COUNT_OF(units); i++) {
-        if (strcmp(end, units[i].text) == 0 && number <= max >> units[i].shift) {
-            *out = number << units[i].shift;
-            return HA_OK;
-        }
+    if (units_parse(UNITS_BYTES, value, out)) {
+        return HA_OK;
     }
     return err_set(err,
                    HA_EINVAL,
-                   "%s=%s: not a size; allowed: bytes, or a whole number with kB, MB or GB",
+                   "%s=%s: not a size; allowed: bytes, or a number with kB, MB or GB",
                    name,
                    value);
 }
@@ -73,21 +59,11 @@ parse_bytes(const char *name, const char *value, uint64_t *out, struct err *err)
 bool
 config_parse_seconds(const char *value, uint32_t max_s, uint32_t *out_s)
 {
-    static const struct {
-        const char *unit;
-        unsigned seconds;
-    } UNITS[] = {{"s", 1}, {"min", 60}, {"h", 3600}, {"d", 86400}};
-    const size_t digits = strspn(value, "0123456789");
-    const uint64_t number = digits == 0 || digits > 9 ? UINT32_MAX : strtoull(value, NULL, 10);
+    uint64_t seconds = 0;
+    const bool is_read = units_parse(UNITS_SECONDS, value, &seconds) && seconds <= max_s;
 
-    *out_s = 0;
-    for (size_t i = 0; i < HA_COUNT_OF(UNITS); i++) {
-        if (strcmp(value + digits, UNITS[i].unit) == 0 && number * UNITS[i].seconds <= max_s) {
-            *out_s = (uint32_t)number * UNITS[i].seconds;
-            return true;
-        }
-    }
-    return strcmp(value, "0") == 0;
+    *out_s = is_read ? (uint32_t)seconds : 0;
+    return is_read;
 }
 
 int

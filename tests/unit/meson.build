@@ -94,6 +94,7 @@ unit_tests = {
   'hactl/hactl_uri': [hactl_dep, libpq],
   'hactl/hactl_versions': [hactl_dep, net_dep, threads, golden_dep],
   'hactl/move_plan': [hactl_dep],
+  'hactl/typed': [hactl_dep],
   'hactl/older_codes': [hactl_dep],
   'hactl/polling': [hactl_dep],
   'hactl/successor': [api_dep, hactl_dep],

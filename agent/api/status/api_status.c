@@ -308,6 +308,7 @@ put_postgres(json_t *o, const struct picture_member *m)
     put_text_or_null(o, "upstream", pg->upstream);
     put_bool(o, "is_streaming", pg->run == PG_RUN_UP && pg->is_in_recovery && pg->is_streaming);
     put_rows(o, &m->status, PART_POSTGRES);
+    put_unless_zero(o, "data_disk_free", pg->data_disk_free);
     if (pg->clone_total_bytes != 0) {
         put_u64(o, "clone_done_bytes", pg->clone_done_bytes);
         put_u64(o, "clone_total_bytes", pg->clone_total_bytes);

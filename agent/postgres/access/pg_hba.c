@@ -12,6 +12,7 @@
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "agent/postgres/sql/pg_way.h"
+#include "trust/secrets/loader_login.h"
 #include "trust/secrets/pooler_login.h"
 
 struct pg_hba {
@@ -142,6 +143,7 @@ add_own(const struct postgres *pg, struct pg_text *text)
     if (networks[strspn(networks, ", ")] != '\0') {
         add_outside(pg, text);
     }
+    pg_text_add(text, "# hactl app:\nhostssl sameuser +" LOADER_GROUP " all scram-sha-256\n");
     pg_text_add(text,
                 "# Gateways:\nhost all +" POOLER_GROUP " all scram-sha-256\n"
                 "local all +" POOLER_GROUP " scram-sha-256\n%s# The default:\n",

@@ -60,7 +60,7 @@ ARROWS = {
               "store/document/tag.h", "agent/config/spelling.h",
               "agent/api/patroni/patroni_keys.h"],
     "tools/hadeploy": ["base/", "tools/hadeploy/", "tools/hactl/", "agent/core/io/rules.h",
-                       "agent/core/io/gateway_facts.h", "agent/config/",
+                       "agent/core/io/gateway_facts.h", "agent/config/", "trust/subject.h",
                        "store/document/document_mask.h", "agent/events/notify/request.h",
                        "agent/postgres/sql/pg_query.h"],
     "tools/habackup": ["base/", "tools/habackup/", "agent/postgres/wal/pg_wal.h",
@@ -79,7 +79,7 @@ POSTGRES_LAYERS = ["sql", "log", "common", "process", "wal", "datadir", "access"
 OWNERS = {
     r"raft(\.h|/)": ["raft/", "tests/"],
     r"libpq-fe\.h": ["agent/postgres/sql/pg_query.c", "tools/hapool/pgbouncer/",
-                     "tools/hapool/probe.h", "tools/hactl/backup/dump.c",
+                     "tools/hapool/probe.h", "tools/hactl/backup/dump.c", "tools/hactl/app/sql.h",
                      "tools/hactl/gateway/query.c", "fence/ha_fence/asker.c", "tests/"],
     r"uv\.h": ["raft/", "agent/net/", "agent/postgres/", "agent/pcp/", "agent/shell/",
               "agent/events/", "base/system/offload.h", "tests/"],

@@ -19,15 +19,18 @@
 
 #define PORT "5432" /* only a part of the socket's name */
 
-/* A name with its schema goes before a table whose own name has a dot. */
+/* A name with its schema goes before a table whose own name has a dot, and both go before a name
+ * with other capitals or with quotes, as SQL allows them. */
 static const char FIND_SQL[] =
-    "WITH t AS (SELECT c.oid, format('%I.%I', nspname, relname) AS name, relname::text <> $1 AS "
-    "is_qualified"
+    "WITH t AS (SELECT c.oid, format('%I.%I', nspname, relname) AS name, CASE"
+    "  WHEN $1 IN (nspname || '.' || relname, format('%I.%I', nspname, relname)) THEN 1"
+    "  WHEN $1 = relname::text THEN 2"
+    "  WHEN replace($1, '\"', '') IN (relname::text, nspname || '.' || relname) THEN 3"
+    "  WHEN lower($1) IN (lower(relname), lower(nspname || '.' || relname)) THEN 4 END AS rank"
     " FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
-    " WHERE relkind IN ('r', 'p', 'v', 'm', 'S', 'f') AND relpersistence <> 't'"
-    " AND $1 IN (relname::text, nspname || '.' || relname, format('%I.%I', nspname, relname)))"
+    " WHERE relkind IN ('r', 'p', 'v', 'm', 'S', 'f') AND relpersistence <> 't')"
     " SELECT count(*), min(oid::int8), string_agg(name, ', ' ORDER BY name) FROM t"
-    " WHERE is_qualified = (SELECT bool_or(is_qualified) FROM t)";
+    " WHERE rank = (SELECT min(rank) FROM t)";
 
 /* In double quotes pg_dump takes nothing for a pattern. A partitioned table has no rows itself. */
 static const char OPTIONS_SQL[] =
@@ -99,17 +102,24 @@ add_table(PGconn *conn, const char *name, struct words *argv, struct err *err)
 }
 
 /* No name of a database is taken for a connection string, here or in PGDATABASE. */
-static int
-add_tables(const struct options *o, const json_t *copy, struct words *argv, struct err *err)
+PGconn *
+dump_log_in(const json_t *copy, const char *database)
 {
     static const char *const KEYS[] = {"host", "port", "user", "options", "dbname", NULL};
     const char *const values[] = {picture_text(copy, "socket_dir"),
                                   PORT,
                                   picture_text(copy, "user"),
                                   picture_text(copy, "options"),
-                                  o->uri.database,
+                                  database,
                                   NULL};
-    PGconn *conn = PQconnectdbParams(KEYS, values, 0);
+
+    return PQconnectdbParams(KEYS, values, 0);
+}
+
+static int
+add_tables(const struct options *o, const json_t *copy, struct words *argv, struct err *err)
+{
+    PGconn *conn = dump_log_in(copy, o->uri.database);
     int rc = PQstatus(conn) == CONNECTION_OK ? HA_OK : fail(conn, err);
 
     for (int i = 0; rc == HA_OK && i < o->open.n_tables; i++) {
@@ -133,17 +143,26 @@ pass_on(int from, FILE *to, struct err *err)
 }
 
 /* As the owner of the copy, because the agent has named the program. */
-static int
-run(const struct context *c, const json_t *copy, const struct words *argv, struct err *err)
+pid_t
+dump_start(const struct context *c,
+           const json_t *copy,
+           const char *const *options,
+           int *out_fd,
+           struct err *err)
 {
     const char *socket_dir = picture_text(copy, "socket_dir");
     struct words env = {0};
+    struct words argv = {0};
     struct stat owner;
-    int status = 0;
     int ends[2];
 
     if (lstat(socket_dir, &owner) != 0) {
         return err_set(err, HA_EIO, "%s: %s", socket_dir, strerror(errno));
+    }
+    add(&argv, picture_text(copy, "bin_dir"), "/pg_dump");
+    add(&argv, "--no-password", "");
+    for (; *options != NULL; options++) {
+        add(&argv, *options, "");
     }
     add(&env, "PGHOST=", socket_dir);
     add(&env, "PGPORT=", PORT);
@@ -152,7 +171,7 @@ run(const struct context *c, const json_t *copy, const struct words *argv, struc
     add(&env, "PGDATABASE=", c->options.uri.database);
     REQUIRE(pipe2(ends, O_CLOEXEC) == 0, "there are descriptors");
     (void)fflush(NULL);
-    const pid_t pid = program_start(&(struct program){.argv = (const char *const *)argv->at,
+    const pid_t pid = program_start(&(struct program){.argv = (const char *const *)argv.at,
                                                       .env = env.at,
                                                       .input = PROGRAM_NO_INPUT,
                                                       .out = ends[1],
@@ -162,15 +181,32 @@ run(const struct context *c, const json_t *copy, const struct words *argv, struc
                                                       .death_signal = SIGTERM});
 
     release(&env);
+    release(&argv);
     (void)close(ends[1]);
-    const int rc = pass_on(ends[0], c->out, err);
+    *out_fd = ends[0];
+    if (pid < 0) {
+        (void)close(ends[0]);
+        return err_set(err, HA_EFAILED, "there is no process for pg_dump");
+    }
+    return pid;
+}
 
-    (void)close(ends[0]);
-    const bool is_well = pid > 0 && waitpid(pid, &status, 0) == pid && status == 0;
+static int
+run(const struct context *c, const json_t *copy, const struct words *options, struct err *err)
+{
+    int status = 0;
+    int fd = -1;
+    const pid_t pid = dump_start(c, copy, (const char *const *)options->at, &fd, err);
 
-    return is_well || rc != HA_OK
+    if (pid < 0) {
+        return err->code;
+    }
+    const int rc = pass_on(fd, c->out, err);
+
+    (void)close(fd);
+    return (waitpid(pid, &status, 0) == pid && status == 0) || rc != HA_OK
                ? rc
-               : err_set(err, HA_EFAILED, "the dump is not whole: %s has failed", argv->at[0]);
+               : err_set(err, HA_EFAILED, "the dump is not whole: pg_dump has failed");
 }
 
 enum exit_status
@@ -180,8 +216,6 @@ dump_write(struct context *c, const json_t *copy)
     struct err err = {0};
 
     environment_login(&c->options.uri);
-    add(&argv, picture_text(copy, "bin_dir"), "/pg_dump");
-    add(&argv, "--no-password", "");
     add(&argv, "--format=", c->options.open.is_custom ? "custom" : "plain");
     const enum exit_status status = add_tables(&c->options, copy, &argv, &err) != HA_OK
                                         ? EXIT_REFUSED

@@ -12,6 +12,7 @@
 #define PATH "/hawser/backups/open"
 #define LOOK_AGAIN_MS 100
 #define SILENCE_MS 60000
+#define ABANDONED_S 120 /* then the copy of an interrupted hactl app is removed */
 
 /* From now on only the member of --node is spoken to, or else the one where hactl runs. */
 static enum exit_status
@@ -112,6 +113,7 @@ open_backups(struct context *c)
     if (o->idle_ms != 0) {
         (void)json_object_set_new(body, "idle_seconds", json_integer((o->idle_ms + 999) / 1000));
     }
+    (void)fprintf(c->err, "Reading the backups up to %s\n", c->options.typed_time.spoken);
     status = ask(&ch, body, &page);
     const char *text = picture_text(page, "text");
 
@@ -174,4 +176,66 @@ open_dump(struct context *c)
     }
     json_decref(page);
     return status;
+}
+
+/* `alone` becomes a context that speaks only to the agent of this member. */
+static enum exit_status
+begin_here(struct change *ch, struct context *alone, const struct context *c)
+{
+    *alone = *c;
+    alone->last_seen = NULL;
+    alone->options.is_json = false;
+    const enum exit_status status = begin(ch, alone, "");
+
+    json_decref(alone->last_seen);
+    alone->last_seen = NULL;
+    return status;
+}
+
+void
+open_remove_copy(const struct context *c)
+{
+    struct context alone;
+    struct change ch;
+    json_t *page = NULL;
+
+    if (begin_here(&ch, &alone, c) == EXIT_YES) {
+        (void)ask(&ch, json_pack("{s:s}", "action", "close"), &page);
+    }
+    json_decref(page);
+    json_decref(alone.last_seen);
+}
+
+/* An interrupted run has left its copy, and "10 minutes ago" is another time by now. */
+int
+open_copy(const struct context *c, json_t **page, bool *was_open, struct err *err)
+{
+    const char *database = c->options.uri.database;
+    const char *time = c->options.open.time;
+    struct context alone;
+    struct change ch;
+    json_t *before = NULL;
+
+    if (begin_here(&ch, &alone, c) != EXIT_YES) {
+        return err_set(err, HA_EINVAL, "the backups cannot be opened here");
+    }
+    (void)wait_for_rest(&ch, false, &before);
+    const bool is_of_database = strcmp(picture_text(before, "database"), database) == 0;
+
+    *was_open = !is_of_database && !is_in(before, "closed");
+    if (is_of_database &&
+        (strcmp(picture_text(before, "time"), time) != 0 || strcmp(time, "latest") == 0)) {
+        open_remove_copy(c);
+    }
+    /* clang-format off */
+    const enum exit_status status = ask(&ch, json_pack("{s:s, s:s, s:s, s:i}", "action", "open",
+        "time", time, "database", database, "idle_seconds", ABANDONED_S), page);
+    /* clang-format on */
+    const char *why = status != EXIT_YES ? ch.text : picture_text(*page, "text");
+
+    json_decref(before);
+    json_decref(alone.last_seen);
+    return is_in(*page, "open")
+               ? HA_OK
+               : err_set(err, HA_EINVAL, "%s", *why != '\0' ? why : "the copy was closed");
 }

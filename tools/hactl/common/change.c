@@ -382,6 +382,7 @@ print_failure(const struct change *ch, enum exit_status status)
                   "hactl: %s: ",
                   status == EXIT_REFUSED       ? "refused"
                   : status == EXIT_UNREACHABLE ? "not done"
+                  : ch->has_ended              ? "failed"
                                                : "not yet");
     if (c->last_seen == NULL || !is_about_members(c->options.verb)) {
         (void)fprintf(c->err, "%s\n", ch->text);

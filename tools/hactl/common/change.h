@@ -18,6 +18,7 @@ struct change {
     char loss[240];     /* and for REASON_NEEDS_FORCE what the force would lose */
     bool may_take_effect; /* an agent may have the last request, and has not told its outcome */
     bool is_planned;      /* the primary has served since the command was typed: no consent */
+    bool has_ended;       /* after EXIT_NO, nothing goes on by itself */
     size_t first;         /* the agent that is asked first */
     const char *founder;  /* who is to be declared the primary, or NULL */
 };

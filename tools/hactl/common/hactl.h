@@ -16,6 +16,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "tools/hactl/common/typed_time.h"
 
 #define HACTL_AGENTS_MAX 41 /* all members, and the voters once more */
 #define HACTL_URL_MAX 96
@@ -119,11 +120,12 @@ struct options {
     int n_edits;
     bool wants_help;
     bool wants_version;
-    uint8_t format;     /* enum row_format */
-    uint8_t color;      /* enum color_choice */
-    int64_t timeout_ms; /* 0 = the verb's own */
-    int64_t watch_ms;   /* 0 = once */
-    int64_t at_s;       /* Unix time; 0 = now */
+    uint8_t format;               /* enum row_format */
+    uint8_t color;                /* enum color_choice */
+    int64_t timeout_ms;           /* 0 = the verb's own */
+    int64_t watch_ms;             /* 0 = once */
+    int64_t at_s;                 /* Unix time; 0 = now */
+    struct typed_time typed_time; /* of --at or --time */
     bool has_number;
     uint64_t number;
     struct uri_options uri;

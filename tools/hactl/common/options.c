@@ -2,11 +2,13 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "base/names.h"
 #include "base/number.h"
 #include "base/system/timestamp.h"
+#include "base/units.h"
 
 #define DAY_S 86400
 
@@ -14,10 +16,16 @@ static int
 parse_seconds(const char *option, const char *text, int64_t *out_ms, struct err *err)
 {
     char *end = NULL;
-    const double seconds = strtod(text, &end);
+    uint64_t span_s = 0;
+    const bool is_span = units_parse(UNITS_SECONDS, text, &span_s);
+    const double seconds = is_span ? (double)span_s : strtod(text, &end);
 
-    if (end == text || *end != 0 || !(seconds >= 0.001) || seconds > DAY_S) {
-        return err_set(err, HA_EINVAL, "%s %s: allowed: seconds, more than 0", option, text);
+    if ((!is_span && *end != 0) || !(seconds >= 0.001) || seconds > DAY_S) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "%s %s: allowed: seconds, more than 0, or a span such as 30m, up to a day",
+                       option,
+                       text);
     }
     *out_ms = (int64_t)(seconds * 1000);
     return HA_OK;
@@ -83,66 +91,28 @@ take_format(const char *text, struct options *out, struct err *err)
     return err_set(err, HA_EINVAL, "--format %s: allowed: pretty, tsv, json, yaml", text);
 }
 
-/* "+90s", "+10min", "+2h" or "+1d" in seconds; 0 for any other text. */
-static int64_t
-parse_delay(const char *text)
+static int
+read_time(const char *option,
+          const char *text,
+          enum typed_side side,
+          struct options *out,
+          struct err *err)
 {
-    static const struct {
-        const char *unit;
-        int64_t seconds;
-    } UNITS[] = {{"s", 1}, {"min", 60}, {"h", 3600}, {"d", DAY_S}};
-    const size_t n_digits = text[0] == '+' ? strspn(text + 1, "0123456789") : 0;
+    struct err why = {0};
 
-    for (size_t i = 0; n_digits > 0 && n_digits < 6 && i < HA_COUNT_OF(UNITS); i++) {
-        if (strcmp(text + 1 + n_digits, UNITS[i].unit) == 0) {
-            return strtoll(text + 1, NULL, 10) * UNITS[i].seconds;
-        }
-    }
-    return 0;
-}
-
-/* The next time that a clock shows "03:00" or "03:00Z"; 0 for any other text. With another zone it
- * may be yesterday's date here. */
-static int64_t
-next_time_of_day(const char *text, int64_t now_s)
-{
-    for (int64_t day = -1; day <= 2; day++) {
-        const time_t noon = (time_t)(now_s - now_s % DAY_S + day * DAY_S + DAY_S / 2);
-        char date[TIMESTAMP_MAX];
-        char whole[2 * TIMESTAMP_MAX];
-        int64_t at_s = 0;
-
-        timestamp_format(noon, date);
-        (void)snprintf(whole, sizeof whole, "%.11s%.40s", date, text);
-        if (timestamp_parse(whole, &at_s) != TIMESTAMP_INVALID && at_s > now_s) {
-            return at_s;
-        }
-    }
-    return 0;
+    return typed_time_read(text, side, (int64_t)time(NULL), &out->typed_time, &why) == HA_OK
+               ? HA_OK
+               : err_set(err, HA_EINVAL, "%s %.60s: %s", option, text, why.text);
 }
 
 static int
 take_at(const char *text, struct options *out, struct err *err)
 {
-    const int64_t now_s = (int64_t)time(NULL);
+    const int rc = read_time("--at", text, TYPED_FUTURE, out, err);
 
-    if (strcmp(text, "now") == 0) {
-        out->at_s = 0;
-        return HA_OK;
-    }
-    if (parse_delay(text) > 0) {
-        out->at_s = now_s + 1 + parse_delay(text); /* the present second has begun */
-    } else if (timestamp_parse(text, &out->at_s) == TIMESTAMP_INVALID) {
-        out->at_s = next_time_of_day(text, now_s);
-    }
-    if (out->at_s > 0) {
-        return HA_OK;
-    }
-    return err_set(err,
-                   HA_EINVAL,
-                   "--at %.60s: allowed: 2027-01-31T03:00+01:00, 03:00Z, +10min (s, min, h, d) or "
-                   "now; a time without a zone is local",
-                   text);
+    /* 0 would mean at once. */
+    out->at_s = strcasecmp(text, "now") == 0 ? 0 : MAX(out->typed_time.at_s, 1);
+    return rc;
 }
 
 static int
@@ -171,16 +141,15 @@ take_pg(const char *text, struct options *out, struct err *err)
 static int
 take_time(const char *text, struct options *out, struct err *err)
 {
+    const bool is_latest = strcasecmp(text, "latest") == 0;
     int64_t at_s = 0;
 
-    out->open.time = text;
-    return strcmp(text, "latest") == 0 || timestamp_parse(text, &at_s) == TIMESTAMP_ZONED
-               ? HA_OK
-               : err_set(err,
-                         HA_EINVAL,
-                         "--time %.60s: allowed: latest, or a time with its zone such as "
-                         "2027-01-31T14:29:59+01:00",
-                         text);
+    /* The agent repeats a time with its zone as it was given. */
+    out->open.time = is_latest                                         ? "latest"
+                     : timestamp_parse(text, &at_s) == TIMESTAMP_ZONED ? text
+                                                                       : out->typed_time.exact;
+    out->typed_time = (struct typed_time){.spoken = "the latest commit"};
+    return is_latest ? HA_OK : read_time("--time", text, TYPED_PAST, out, err);
 }
 
 static int
@@ -253,7 +222,7 @@ static const struct option_row ROWS[] = {
     {"any", 0, NULL, SOME, IN(is_any), "only one of them, a standby if possible"},
 
     {"full", 0, NULL, SOME, IN(is_full), "copy all files, not only those that have changed"},
-    {"time", 0, "TIME", SOME, BY(take_time), "open: a time with its zone, such as 2027-01-31T14:29:59+01:00, or latest"},
+    {"time", 0, "TIME", SOME, BY(take_time), "2027-01-31T14:29:59+01:00, '14:30 Europe/Madrid', 'yesterday 9:00', '10 minutes ago' or latest; a time without a zone is local"},
     {"idle", 0, "SECONDS", SOME, BY(take_idle), "open: remove the copy after so long without a session (default 3600)"},
     {"table", 0, "NAME", SOME, BY(take_table), "dump: only this table, as NAME or SCHEMA.NAME; may be repeated"},
     {"format", 0, "plain|custom", "/dump", BY(take_dump_format), "dump: SQL for psql (default), or an archive for pg_restore"},
@@ -273,6 +242,9 @@ static const struct option_row ROWS[] = {
     {"one-copy", 0, NULL, SOME, IN(upgrade.allows_one_copy), "commit without a standby until one is copied; full standbys remove their old data"},
     {"undo", 0, NULL, SOME, IN(upgrade.is_undo), "go back to the old version, unless the new one may have acknowledged a write"},
     {"finish", 0, NULL, SOME, IN(upgrade.is_finish), "remove the old data on all members"},
+
+    {"undo", 0, NULL, "/app", IN(upgrade.is_undo), "put back the database that was replaced last"},
+    {"finish", 0, NULL, "/app", IN(upgrade.is_finish), "drop the replaced databases"},
 
     {"member", 'm', "NODE", SOME, IN(member), "this member"},
     {"read-only", 0, NULL, SOME, IN(is_read_only), "prefer a standby"},

@@ -175,6 +175,9 @@ log_in(
                               {"sslrootcert", ca_path},
                               {"gssencmode", "disable"},
                               {"connect_timeout", "10"},
+                              {"keepalives_idle", "10"},
+                              {"keepalives_interval", "5"},
+                              {"keepalives_count", "4"},
                               {"client_encoding", "UTF8"},
                               {"fallback_application_name", "hactl"}};
     int rc = query_log_in((const char *const(*)[2])pairs, HA_COUNT_OF(pairs), conn, err);

@@ -1,0 +1,335 @@
+#include "tools/hactl/app/loader.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "base/names.h"
+#include "base/text.h"
+#include "tools/hactl/app/script.h"
+#include "tools/hactl/output/progress.h"
+
+#define SHOW_EVERY_MS 1000
+#define PRINT_EVERY_MS 10000 /* without a terminal */
+#define LAST_COMMENT "-- PostgreSQL database dump complete"
+#define NO_PRIVILEGE "42501"
+#define UNKNOWN_NAME "42883 42P01 42704"
+
+/* clang-format off */
+static const char *const OF_SESSION[] = {"SET ", "SELECT pg_catalog.set_config(", NULL};
+static const char *const OF_IDENTITY[] = {
+    "SET SESSION AUTHORIZATION ", "RESET SESSION AUTHORIZATION", NULL};
+/* These evaluate no expression, and the owner may lack a right that they need. */
+static const char *const WITHOUT_CODE[] = {
+    "GRANT ", "REVOKE ", "COMMENT ", "ALTER SCHEMA ", "ALTER DEFAULT PRIVILEGES ",
+    "CREATE USER MAPPING ", "ALTER OPERATOR FAMILY ", NULL};
+/* The same, but a superuser has made the object, and has given it to its owner. */
+static const char *const GIVEN_AWAY[] = {
+    "CREATE SERVER ", "CREATE PUBLICATION ", "CREATE OPERATOR CLASS ", "CREATE OPERATOR FAMILY ",
+    NULL};
+
+/* A dump has the grants last, and may have none for an owner whose rights were taken since. */
+static const char LEND_SQL[] =
+    "SELECT format('GRANT ALL ON SCHEMA %I TO %I', nspname, $1::name) FROM pg_namespace"
+    " WHERE nspname !~ '^(pg_|information_schema$)' AND NOT has_schema_privilege($1, oid, 'CREATE')"
+    " UNION ALL SELECT format('GRANT REFERENCES ON %s TO %I', oid::regclass, $1) FROM pg_class"
+    " WHERE oid >= 16384 AND relkind IN ('r', 'p') AND relhasindex"
+    "  AND NOT has_table_privilege($1, oid, 'REFERENCES')"
+    " UNION ALL SELECT format('GRANT USAGE ON FOREIGN SERVER %I TO %I', srvname, $1)"
+    " FROM pg_foreign_server WHERE NOT has_server_privilege($1, oid, 'USAGE')";
+
+/* The owner's path, and behind it each schema, because an application may set its own. */
+static const char PATH_SQL[] =
+    "SELECT concat_ws(',', coalesce((SELECT substr(setting, 13) FROM pg_db_role_setting,"
+    "   unnest(setconfig) setting, pg_database d WHERE datname = current_database()"
+    "   AND setting LIKE 'search\\_path=_%' AND setdatabase IN (0, d.oid) AND setrole IN (0, datdba)"
+    "   ORDER BY setrole DESC, setdatabase DESC LIMIT 1), '\"$user\",public'),"
+    " string_agg(quote_ident(nspname), ',')) FROM pg_namespace WHERE nspname !~ '^pg_'";
+
+/* No dump names an extension's owner, who alone can update or drop it. */
+static const char OWNER_OF_EXTENSION_SQL[] =
+    "SELECT rolname FROM pg_extension JOIN pg_roles r ON r.oid = extowner WHERE NOT rolsuper"
+    " AND starts_with($1, format('CREATE EXTENSION IF NOT EXISTS %I ', extname))";
+/* clang-format on */
+
+struct loader {
+    struct staging *staging;
+    struct script script;
+    char owner[SQL_NAME_MAX];  /* of the next objects; "" = the superuser's session makes them */
+    char acting[SQL_NAME_MAX]; /* the role of the loader's session */
+    bool is_grantor;           /* the owner is named for a GRANT that it has passed on */
+    char *path;
+    int64_t total_bytes;
+    int64_t shown_ms;
+};
+
+static bool
+is_one_of(const struct loader *l, const char *const *beginnings)
+{
+    while (*beginnings != NULL && !text_begins(l->script.text, *beginnings)) {
+        beginnings++;
+    }
+    return *beginnings != NULL;
+}
+
+static void
+show_progress(struct loader *l)
+{
+    const struct app *app = l->staging->app;
+    FILE *to = app->change.context->err;
+    char text[PROGRESS_TEXT_MAX];
+
+    if (client_now_ms() - l->shown_ms < SHOW_EVERY_MS ||
+        (client_now_ms() - l->shown_ms < PRINT_EVERY_MS && isatty(fileno(to)) != 1)) {
+        return;
+    }
+    const int64_t bytes =
+        sql_number(&app->control, SQL("SELECT pg_database_size($1::name)", l->staging->name));
+
+    (void)snprintf(text,
+                   sizeof text,
+                   "Loaded %lld of about %lld MB",
+                   (long long)(bytes >> 20),
+                   (long long)(MAX(bytes, l->total_bytes) >> 20));
+    progress_show(to, text);
+    if (isatty(fileno(to)) != 1) {
+        (void)fprintf(to, "%s\n", text);
+    }
+    l->shown_ms = client_now_ms();
+}
+
+static void
+refuse_broken_dump(const struct sql *s)
+{
+    if (sql_is_well(s)) {
+        (void)err_set(s->err, HA_EFAILED, "the dump is cut short");
+    }
+}
+
+static PGresult *
+copy_rows(struct loader *l, const struct sql *s)
+{
+    enum script_item item;
+
+    while ((item = script_next_rows(&l->script)) == SCRIPT_ROWS && sql_is_well(s) &&
+           PQputCopyData(s->conn, l->script.text, (int)l->script.len) == 1) {
+        show_progress(l);
+    }
+    if (item == SCRIPT_BROKEN) {
+        refuse_broken_dump(s);
+    }
+    (void)PQputCopyEnd(s->conn, item == SCRIPT_END ? NULL : "the rows are not whole");
+    return PQgetResult(s->conn);
+}
+
+/* The extended protocol takes one statement, however the text was divided. */
+static PGresult *
+execute(struct loader *l, const struct sql *s)
+{
+    PGresult *r =
+        sql_is_well(s) ? PQexecParams(s->conn, l->script.text, 0, NULL, NULL, NULL, NULL, 0) : NULL;
+
+    if (PQresultStatus(r) != PGRES_COPY_IN) {
+        return r;
+    }
+    PQclear(r);
+    return copy_rows(l, s);
+}
+
+/* False, and no error is kept, if the statement fails with one of these states. */
+static bool
+attempt(struct loader *l, const struct sql *s, const char *states)
+{
+    PGresult *r = execute(l, s);
+    const char *state = PQresultErrorField(r, PG_DIAG_SQLSTATE);
+
+    if (state != NULL && l->script.rows == ROWS_AHEAD && names_contain(states, state)) {
+        PQclear(r);
+        return false;
+    }
+    sql_take(s, r);
+    return true;
+}
+
+/* The dump's names need its empty search_path. But the function of a constraint or an index may
+ * rely on the application's, and rows cannot be sent twice. */
+static bool
+attempt_with_path(struct loader *l, const struct sql *s, const char *states)
+{
+    static const char SET_PATH[] = "SELECT pg_catalog.set_config('search_path', $1, false)";
+
+    if (!text_begins(l->script.text, "COPY ") && attempt(l, s, UNKNOWN_NAME " " NO_PRIVILEGE)) {
+        return true;
+    }
+    sql_run(s, SQL(SET_PATH, l->path));
+    const bool is_done = attempt(l, s, states);
+
+    sql_run(s, SQL(SET_PATH, ""));
+    return is_done;
+}
+
+static void
+give_to(const struct loader *l, const char *owner)
+{
+    const struct sql *superuser = &l->staging->superuser;
+
+    sql_run_each(superuser,
+                 superuser,
+                 SQL("SELECT format('REASSIGN OWNED BY %I TO %I', $1::text, $2::text)",
+                     l->staging->name,
+                     owner));
+}
+
+/* The loader's own session never sees the attribute, which no transaction commits. */
+static void
+make_and_give_away(struct loader *l)
+{
+    const struct staging *s = l->staging;
+
+    sql_run_each(
+        &s->superuser,
+        &s->superuser,
+        SQL("SELECT format('BEGIN; ALTER ROLE %1$I SUPERUSER; SET ROLE %1$I', $1::text)", s->name));
+    (void)attempt(l, &s->superuser, "");
+    sql_run(&s->superuser, SQL("RESET ROLE"));
+    give_to(l, l->owner);
+    sql_run_each(&s->superuser,
+                 &s->superuser,
+                 SQL("SELECT format('ALTER ROLE %I NOSUPERUSER; COMMIT', $1::text)", s->name));
+}
+
+static void
+run_as(struct loader *l, const char *owner)
+{
+    const struct staging *s = l->staging;
+
+    if (strcmp(l->acting, owner) != 0) {
+        staging_become(s, owner);
+        (void)text_copy(l->acting, sizeof l->acting, owner);
+    }
+    if (!attempt_with_path(l, &s->loader, NO_PRIVILEGE)) {
+        sql_run_each(&s->superuser, &s->superuser, SQL(LEND_SQL, s->name));
+        sql_run(&s->loader, SQL("SET ROLE NONE"));
+        l->acting[0] = '\0';
+        (void)attempt_with_path(l, &s->loader, "");
+        give_to(l, owner);
+    }
+}
+
+/* The server reads the name. The session stays with a superuser, who then owns what it makes. */
+static void
+change_owner(struct loader *l)
+{
+    const struct sql *superuser = &l->staging->superuser;
+
+    (void)attempt(l, superuser, "");
+    char *owner =
+        sql_text(superuser,
+                 SQL("SELECT rolname FROM pg_roles WHERE rolname = session_user AND NOT rolsuper"));
+
+    (void)text_copy(l->owner, sizeof l->owner, owner);
+    l->is_grantor = !text_begins(l->script.text, "SET SESSION AUTHORIZATION '");
+    if (*owner != '\0') {
+        sql_run(superuser, SQL("RESET SESSION AUTHORIZATION"));
+    }
+    free(owner);
+}
+
+/* A materialized view is filled as its owner sees the rows, which row_security=off would refuse. */
+static void
+set_in_both(struct loader *l)
+{
+    const struct staging *s = l->staging;
+
+    if (!text_begins(l->script.text, "SET row_security ")) {
+        (void)attempt(l, &s->superuser, "");
+        (void)attempt(l, &s->loader, "");
+    }
+    const char *is_standard = PQparameterStatus(s->superuser.conn, "standard_conforming_strings");
+
+    l->script.has_escapes = is_standard != NULL && strcmp(is_standard, "off") == 0;
+}
+
+static void
+create_extension(struct loader *l)
+{
+    char *owner = sql_text(l->staging->model, SQL(OWNER_OF_EXTENSION_SQL, l->script.text));
+
+    if (*owner != '\0') {
+        staging_become(l->staging, owner);
+        (void)text_copy(l->acting, sizeof l->acting, owner);
+    }
+    if (*owner == '\0' || !attempt(l, &l->staging->loader, NO_PRIVILEGE)) {
+        (void)attempt(l, &l->staging->superuser, "");
+    }
+    free(owner);
+}
+
+static void
+run_statement(struct loader *l)
+{
+    if (is_one_of(l, OF_IDENTITY)) {
+        change_owner(l);
+    } else if (is_one_of(l, OF_SESSION)) {
+        set_in_both(l);
+    } else if (text_begins(l->script.text, "CREATE EXTENSION ")) {
+        create_extension(l);
+    } else if (l->owner[0] == '\0') {
+        (void)attempt_with_path(l, &l->staging->superuser, "");
+    } else if (is_one_of(l, WITHOUT_CODE) && !l->is_grantor) {
+        (void)attempt(l, &l->staging->superuser, "");
+    } else if (is_one_of(l, GIVEN_AWAY)) {
+        make_and_give_away(l);
+    } else {
+        if (!text_begins(l->script.text, "CREATE SCHEMA ")) {
+            staging_hand_over(l->staging);
+        }
+        run_as(l, l->owner);
+    }
+}
+
+static void
+run_and_name_failure(struct loader *l)
+{
+    struct err *err = l->staging->superuser.err;
+    char beginning[96];
+
+    (void)snprintf(
+        beginning, sizeof beginning, "%.*s", (int)strcspn(l->script.text, "\n('"), l->script.text);
+    text_make_printable(beginning);
+    run_statement(l);
+    if (err->code != HA_OK) {
+        const struct err why = *err;
+
+        (void)err_set(err, why.code, "%s, at: %s", why.text, beginning);
+    }
+}
+
+void
+loader_run(struct staging *staging, FILE *dump, int64_t total_bytes)
+{
+    struct loader l = {.staging = staging,
+                       .script = {.file = dump},
+                       .path = sql_text(staging->model, SQL(PATH_SQL)),
+                       .total_bytes = total_bytes,
+                       .shown_ms = client_now_ms()};
+    enum script_item item = SCRIPT_COMMENT;
+    bool is_whole = false;
+
+    while (sql_is_well(&staging->superuser) && item != SCRIPT_END && item != SCRIPT_BROKEN) {
+        item = script_next(&l.script);
+        if (item == SCRIPT_STATEMENT) {
+            is_whole = false;
+            run_and_name_failure(&l);
+            show_progress(&l);
+        }
+        is_whole |= item == SCRIPT_COMMENT && strcmp(l.script.text, LAST_COMMENT) == 0;
+    }
+    if (!is_whole || item != SCRIPT_END) {
+        refuse_broken_dump(&staging->superuser);
+    }
+    progress_show(staging->app->change.context->err, "");
+    free(l.script.text);
+    free(l.path);
+}

@@ -1,0 +1,221 @@
+#include "tools/hactl/app/restore.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+
+#include "base/memory.h"
+#include "tools/hactl/app/loader.h"
+#include "tools/hactl/app/swap.h"
+#include "tools/hactl/backup/dump.h"
+#include "tools/hactl/backup/open.h"
+
+/* clang-format off */
+static const char ROLES_SQL[] =
+    "SELECT coalesce(json_object_agg(rolname, r.oid), '{}') FROM pg_roles r, pg_database d"
+    " WHERE datname = current_database() AND EXISTS (SELECT FROM pg_shdepend"
+    "  WHERE (refclassid, refobjid) = ('pg_authid'::regclass::oid, r.oid)"
+    "  AND (dbid = d.oid OR (classid, objid) = (d.tableoid, d.oid)))";
+#define MISSING_ROLES " FROM json_each_text($1) WHERE key NOT IN (SELECT rolname FROM pg_roles)"
+static const char RENAMED_SQL[] =
+    "SELECT format('the role %I was called %I at that time; give it that name for the restore',"
+    " rolname, key) FROM json_each_text($1) JOIN pg_roles ON oid = value::oid WHERE rolname <> key";
+
+static const char LOSSES_SQL[] =
+    "SELECT '- ' || what || ': ' || array_to_string((array_agg(name ORDER BY name))[:10], ', ') ||"
+    " CASE WHEN count(*) > 10 THEN format(' and %s more', count(*) - 10) ELSE '' END FROM ("
+    " SELECT CASE relkind WHEN 'm' THEN 'These materialized views are computed anew'"
+    "   ELSE 'These unlogged tables will be empty' END, oid::regclass::text FROM pg_class"
+    "  WHERE relkind = 'm' OR (relkind = 'r' AND relpersistence = 'u')"
+    " UNION ALL SELECT 'These subscriptions will be missing', subname FROM pg_subscription"
+    "  JOIN pg_database d ON d.oid = subdbid WHERE datname = current_database()"
+    ") found (what, name) GROUP BY what ORDER BY what";
+/* clang-format on */
+
+static void
+confirm(struct app *app, const char *question)
+{
+    if (app->err.code == HA_OK) {
+        change_restart_clock(&app->change);
+        if (!change_confirm(&app->change, "%s", question)) {
+            (void)err_set(&app->err, HA_EFAILED, "it was not confirmed");
+        }
+    }
+}
+
+/* Roles belong to the whole cluster, so none is changed. One that is gone still owns objects. */
+static void
+prepare(struct app *app, const struct sql *copy, int64_t bytes)
+{
+    FILE *to = app->change.context->err;
+    char *roles = sql_text(copy, SQL(ROLES_SQL));
+
+    sql_refuse(&app->control, SQL(RENAMED_SQL, roles));
+    staging_check_room(app, bytes);
+    if (app->err.code == HA_OK) {
+        (void)fputs(
+            "- What was committed since then will be missing, also what is committed during this "
+            "load.\n"
+            "- Its sessions end at the swap. Sequences keep counting from where they are.\n",
+            to);
+    }
+    sql_print(copy, to, SQL(LOSSES_SQL));
+    sql_print(&app->control,
+              to,
+              SQL("SELECT '- These dropped roles are made again, without a login: ' || "
+                  "string_agg(key, ', ')" MISSING_ROLES,
+                  roles));
+    confirm(app, "Set it back, and keep the live database under another name?");
+    sql_run_each(&app->control,
+                 &app->control,
+                 SQL("SELECT format('CREATE ROLE %I', key)" MISSING_ROLES, roles));
+    free(roles);
+}
+
+static void
+load(struct app *app, struct staging *staging, const json_t *page, int64_t bytes)
+{
+    char encoding[SQL_NAME_MAX];
+    int status = 0;
+    int fd = -1;
+
+    (void)snprintf(encoding,
+                   sizeof encoding,
+                   "--encoding=%s",
+                   PQparameterStatus(staging->model->conn, "server_encoding"));
+    const pid_t pid = dump_start(app->change.context,
+                                 page,
+                                 (const char *const[]){"--use-set-session-authorization",
+                                                       "--no-subscriptions",
+                                                       "--no-unlogged-table-data",
+                                                       encoding,
+                                                       NULL},
+                                 &fd,
+                                 &app->err);
+
+    if (pid < 0) {
+        return;
+    }
+    FILE *dump = MUST(fdopen(fd, "r"));
+
+    loader_run(staging, dump, bytes);
+    (void)fclose(dump);
+    if ((waitpid(pid, &status, 0) != pid || status != 0) && app->err.code == HA_OK) {
+        (void)err_set(&app->err, HA_EFAILED, "pg_dump has failed");
+    }
+}
+
+static void
+tell_swap(struct app *app, const char *state, char *take_former)
+{
+    const int len = snprintf(app->done, sizeof app->done, "%s %s", app->name, state);
+
+    if (*take_former != '\0') {
+        (void)snprintf(
+            app->done + len,
+            sizeof app->done - (size_t)len,
+            "\nThe database that had this name is kept as %s, and takes room on each member.\n"
+            "%sTo drop it, type the same command with --finish as its only option",
+            take_former,
+            app->change.context->options.upgrade.is_undo
+                ? ""
+                : "To put it back, type the same command with --undo instead of --time.\n");
+    }
+    free(take_former);
+}
+
+static void
+restore_from(struct app *app, const json_t *page)
+{
+    const struct context *c = app->change.context;
+    struct sql copy = {dump_log_in(page, app->name), &app->err};
+    struct staging staging;
+    char state[160];
+
+    if (PQsetClientEncoding(copy.conn, "UTF8") != 0) {
+        sql_take(&copy, NULL);
+    }
+    const int64_t bytes = sql_number(&copy, SQL("SELECT pg_database_size(current_database())"));
+
+    prepare(app, &copy, bytes);
+    staging_begin(&staging, app, &copy);
+    if (app->err.code == HA_OK) {
+        (void)fprintf(
+            c->err, "Loading %lld MB beside the live database\n", (long long)(bytes >> 20));
+        load(app, &staging, page, bytes);
+    }
+    staging_end(&staging);
+    sql_close(&copy);
+    (void)snprintf(state, sizeof state, "is set back to %s", c->options.typed_time.spoken);
+    tell_swap(app, state, swap_in(app, staging.name, "before"));
+}
+
+void
+restore_database(struct app *app)
+{
+    struct context *c = app->change.context;
+    json_t *page = NULL;
+    bool was_open = false;
+
+    swap_check(app);
+    if (app->err.code != HA_OK) {
+        return;
+    }
+    staging_remove(app);
+    c->options.uri.database = app->name;
+    (void)fprintf(c->err,
+                  "Reading %s from the backups, as it was at %s\n",
+                  app->name,
+                  c->options.typed_time.spoken);
+    if (open_copy(c, &page, &was_open, &app->err) == HA_OK) {
+        restore_from(app, page);
+        staging_remove(app);
+        if (!was_open) {
+            open_remove_copy(c);
+        }
+    }
+    json_decref(page);
+}
+
+void
+restore_undo(struct app *app)
+{
+    char *kept = sql_text(&app->control,
+                          SQL("SELECT datname" SWAP_KEPT
+                              " AND datname ~ '_before_.{15}$' ORDER BY right(datname, 15) DESC",
+                              app->name));
+    char text[3 * SQL_NAME_MAX];
+
+    if (*kept == '\0' && app->err.code == HA_OK) {
+        (void)err_set(&app->err, HA_EINVAL, "no former database of %s is kept", app->name);
+    }
+    (void)snprintf(
+        text, sizeof text, "Put %s back, which lacks all that was committed since?", kept);
+    confirm(app, text);
+    (void)snprintf(text, sizeof text, "is the database again that was kept as %s", kept);
+    tell_swap(app, text, swap_in(app, kept, "undone"));
+    free(kept);
+}
+
+void
+restore_finish(struct app *app)
+{
+    char *kept =
+        sql_text(&app->control,
+                 SQL("SELECT string_agg(datname, ', ' ORDER BY datname)" SWAP_KEPT, app->name));
+
+    staging_remove(app);
+    (void)snprintf(app->done, sizeof app->done, "Drop %s for good?", kept);
+    if (*kept != '\0') {
+        confirm(app, app->done);
+    }
+    sql_run_each(
+        &app->control,
+        &app->control,
+        SQL("SELECT format('DROP DATABASE %I WITH (FORCE)', datname)" SWAP_KEPT, app->name));
+    (void)snprintf(app->done,
+                   sizeof app->done,
+                   "Dropped: %s",
+                   *kept != '\0' ? kept : "nothing, because none was kept");
+    free(kept);
+}

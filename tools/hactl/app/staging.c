@@ -1,0 +1,186 @@
+#include "tools/hactl/app/staging.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/statvfs.h>
+
+#include "base/memory.h"
+#include "base/reserve.h"
+#include "base/text.h"
+#include "tools/hactl/common/environment.h"
+#include "tools/hactl/gateway/query.h"
+#include "trust/requests/http_auth.h"
+#include "trust/secrets/loader_login.h"
+
+#define MARGIN_BYTES (INT64_C(256) << 20) /* below it, an open copy of the backups ends */
+
+/* clang-format off */
+#define NAME_OF_STAGING "'hawser_loading_' || left(encode(sha256(convert_to($1, 'UTF8')), 'hex'), 12)"
+#define OF_MODEL " FROM pg_database d WHERE datname = current_database()"
+
+/* The columns of the locale differ between the majors. */
+static const char CREATE_SQL[] =
+    "SELECT concat(format('CREATE DATABASE %I TEMPLATE template0 ALLOW_CONNECTIONS false"
+    " ENCODING %L LC_COLLATE %L LC_CTYPE %L TABLESPACE %I', $1::text,"
+    "  pg_encoding_to_char(encoding), datcollate, datctype,"
+    "  (SELECT spcname FROM pg_tablespace WHERE oid = dattablespace)),"
+    " ' LOCALE_PROVIDER ' || CASE j->>'datlocprovider' WHEN 'c' THEN 'libc'"
+    "  WHEN 'i' THEN 'icu ICU_LOCALE ' WHEN 'b' THEN 'builtin BUILTIN_LOCALE ' END,"
+    " quote_literal(coalesce(j->>'datlocale', j->>'daticulocale')),"
+    " ' ICU_RULES ' || quote_literal(j->>'daticurules'))"
+    " FROM pg_database d, to_jsonb(d) j WHERE datname = current_database()";
+
+static const char LOGIN_SQL[] =
+    "SELECT (SELECT 'CREATE ROLE " LOADER_GROUP "' WHERE to_regrole('" LOADER_GROUP "') IS NULL),"
+    " format('CREATE ROLE %1$I LOGIN PASSWORD %2$L IN ROLE " LOADER_GROUP ";"
+    "  REVOKE ALL ON DATABASE %1$I FROM PUBLIC; GRANT ALL ON DATABASE %1$I TO %1$I;"
+    "  GRANT CREATE ON DATABASE %1$I TO %3$I; ALTER DATABASE %1$I ALLOW_CONNECTIONS true',"
+    "  $1::text, $2::text, $3::text)";
+
+/* ALTER ... SET would need to know which settings are lists, so the catalog's rows are copied. */
+static const char PROPERTIES_SQL[] =
+    "SELECT format('ALTER DATABASE %1$I CONNECTION LIMIT %2$s; COMMENT ON DATABASE %1$I IS %3$L;"
+    "  REVOKE ALL ON DATABASE %1$I FROM %4$s', $1::text, datconnlimit,"
+    "  shobj_description(oid, 'pg_database'), datdba::regrole),"
+    " (SELECT string_agg(format('GRANT %s ON DATABASE %I TO %s %s', privilege_type, $1,"
+    "   coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'),"
+    "   CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END), ';')"
+    "  FROM aclexplode(coalesce(datacl, acldefault('d', datdba)))),"
+    " (SELECT string_agg(format('INSERT INTO pg_db_role_setting SELECT oid, r, %L"
+    "   FROM pg_database, to_regrole(%L) found, coalesce(found::oid, %L) r"
+    "   WHERE datname = %L AND r IS NOT NULL', setconfig, nullif(setrole, 0)::regrole,"
+    "   CASE setrole WHEN 0 THEN 0 END, $1), ';')"
+    "  FROM pg_db_role_setting WHERE setdatabase = d.oid)" OF_MODEL;
+
+static const char REMOVE_SQL[] =
+    "SELECT format('DROP DATABASE IF EXISTS %I WITH (FORCE)', name),"
+    " format('DROP ROLE IF EXISTS %I', name) FROM concat(" NAME_OF_STAGING ") name";
+/* clang-format on */
+
+/* With a reserve, the servers give WAL back before the disk is full. */
+static int64_t
+margin_bytes(const struct app *app, int64_t bytes, uint64_t disk_bytes)
+{
+    static const char SETTING[] = "SELECT setting FROM pg_settings WHERE name = $1";
+    const int64_t wal = sql_number(&app->control, SQL(SETTING, "max_wal_size")) << 20;
+    const int64_t reserve = (int64_t)reserve_bytes(
+        (int32_t)sql_number(&app->control, SQL(SETTING, "ha_fence.statement_reserve")), disk_bytes);
+
+    return reserve != 0 ? RESERVE_LEAN(reserve) : MARGIN_BYTES + MIN(bytes, wal);
+}
+
+void
+staging_check_room(const struct app *app, int64_t bytes)
+{
+    const json_t *members = json_object_get(app->primary.picture, "members");
+    char own[64] = "";
+    struct statvfs disk;
+    const bool has_disk = environment_own_address(own, sizeof own) &&
+                          statvfs(environment_or("PGDATA", ""), &disk) == 0;
+    const int64_t needed =
+        bytes + margin_bytes(app, bytes, has_disk ? disk.f_blocks * disk.f_frsize : 0);
+
+    for (size_t i = 0; i < json_array_size(members) && sql_is_well(&app->control); i++) {
+        const json_t *m = json_array_get(members, i);
+        const int64_t told =
+            picture_int(m, picture_int(m, "data_disk_free") != 0 ? "data_disk_free" : "disk_free");
+        const bool is_own = has_disk && strcmp(picture_text(m, "address"), own) == 0;
+        const int64_t left = is_own ? (int64_t)(disk.f_bavail * disk.f_frsize) : told;
+
+        if (strcmp(picture_text(m, "kind"), "database") == 0 && (is_own || told != 0) &&
+            left < needed) {
+            (void)err_set(
+                app->primary.err,
+                HA_EINVAL,
+                "%s has %lld MB free, and needs %lld MB to hold that database beside the live one",
+                picture_word(m, "name"),
+                (long long)(left >> 20),
+                (long long)(needed >> 20));
+        }
+    }
+}
+
+static void
+keep_name(char out[SQL_NAME_MAX], char *take_name)
+{
+    (void)text_copy(out, SQL_NAME_MAX, take_name);
+    free(take_name);
+}
+
+void
+staging_begin(struct staging *s, const struct app *app, const struct sql *model)
+{
+    char password[HTTP_AUTH_NONCE_SIZE];
+
+    *s = (struct staging){.app = app, .model = model};
+    keep_name(s->name, sql_text(&app->control, SQL("SELECT " NAME_OF_STAGING, app->name)));
+    keep_name(s->owner, sql_text(model, SQL("SELECT pg_get_userbyid(datdba)" OF_MODEL)));
+    http_auth_nonce(password);
+    char *verifier = MUST(query_verifier(s->name, password));
+
+    sql_run_each(model, &app->control, SQL(CREATE_SQL, s->name));
+    sql_run_each(&app->control, &app->control, SQL(LOGIN_SQL, s->name, verifier, s->owner));
+    free(verifier);
+    s->superuser = sql_open(&app->primary, s->name);
+    s->loader = sql_open_as(&app->primary, s->name, s->name, password);
+    sql_run_each(&app->control,
+                 &app->control,
+                 SQL("SELECT format('ALTER ROLE %I NOLOGIN', $1::text)", s->name));
+    sql_run(&s->superuser, SQL("SET session_replication_role = replica")); /* no event triggers */
+}
+
+void
+staging_become(const struct staging *s, const char *role)
+{
+    sql_run_each(
+        &s->superuser,
+        &s->superuser,
+        SQL("SELECT format('GRANT %I TO %I', $1::name, $2::name) WHERE NOT EXISTS (SELECT FROM "
+            "pg_auth_members WHERE pg_get_userbyid(roleid) = $1 AND pg_get_userbyid(member) = $2)",
+            role,
+            s->name));
+    sql_run(&s->loader, SQL("SELECT pg_catalog.set_config('role', $1, false)", role));
+}
+
+void
+staging_hand_over(struct staging *s)
+{
+    if (!s->is_handed_over) {
+        s->is_handed_over = true;
+        sql_run_each(&s->app->control,
+                     &s->app->control,
+                     SQL("SELECT format('ALTER DATABASE %I OWNER TO %I', $1::text, $2::text)",
+                         s->name,
+                         s->owner));
+    }
+}
+
+/* ANALYZE runs the expressions of an index as the owner of its table. */
+void
+staging_end(struct staging *s)
+{
+    staging_hand_over(s);
+    sql_close(&s->loader);
+    sql_run_each(&s->superuser,
+                 &s->superuser,
+                 SQL("SELECT format('REASSIGN OWNED BY %1$I TO %2$I; DROP OWNED BY %1$I; DROP ROLE "
+                     "%1$I', $1::text, $2::text)",
+                     s->name,
+                     s->owner));
+    sql_run(&s->superuser,
+            SQL("SELECT set_config('search_path', string_agg(quote_ident(nspname), ','), false) "
+                "FROM pg_namespace WHERE nspname !~ '^pg_'"));
+    sql_run(&s->superuser, SQL("ANALYZE"));
+    sql_close(&s->superuser);
+    sql_run_each(s->model, &s->app->control, SQL(PROPERTIES_SQL, s->name));
+}
+
+void
+staging_remove(const struct app *app)
+{
+    struct err ignored = {0};
+    const struct sql control = {app->control.conn, &ignored};
+
+    sql_run_each(&control, &control, SQL(REMOVE_SQL, app->name));
+}

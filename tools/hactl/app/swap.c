@@ -1,0 +1,198 @@
+#include "tools/hactl/app/swap.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define REPLAY_MS 2000
+#define N_TRIES 3
+
+/* clang-format off */
+static const char OBSTACLES_SQL[] =
+    "SELECT format('%s has the %s, which would stay with the former database; remove that first',"
+    " $1::name, what) FROM ("
+    " SELECT 'replication slot ' || slot_name, database FROM pg_replication_slots"
+    " UNION ALL SELECT 'prepared transaction ' || gid, database FROM pg_prepared_xacts"
+    " UNION ALL SELECT 'subscription ' || subname, datname"
+    "  FROM pg_subscription JOIN pg_database d ON d.oid = subdbid"
+    ") found (what, database) WHERE database = $1";
+
+/* A cast to name cuts a text at a whole character, and at 63 bytes. */
+static const char NAME_SQL[] =
+    "SELECT substr((suffix || datname)::name, length(suffix) + 1) || suffix FROM pg_database,"
+    " concat('_', $2::text, to_char(now() AT TIME ZONE 'UTC', '_YYYYMMDD_HH24MISS')) suffix"
+    " WHERE datname = $1";
+
+static const char IS_LOCKED_SQL[] =
+    "SELECT FROM pg_locks JOIN pg_database d ON (classid, objid) = (d.tableoid, d.oid)"
+    " WHERE datname = $1 AND mode = 'AccessExclusiveLock' AND granted";
+
+/* No number is given out twice: it may be on an invoice by now. */
+static const char SEQUENCES_SQL[] =
+    "SELECT coalesce(json_object_agg(format('%I.%I', schemaname, sequencename), last_value), '{}')"
+    " FROM pg_sequences";
+static const char ADVANCE_SQL[] =
+    "SELECT string_agg(format('SELECT setval(%1$L, %2$L) FROM %1$s WHERE last_value %3$s %2$L',"
+    "  key, value, CASE WHEN increment_by > 0 THEN '<=' ELSE '>=' END), ';')"
+    " FROM pg_sequences JOIN json_each_text($1) ON key = format('%I.%I', schemaname, sequencename)"
+    " WHERE NOT cycle AND value::int8 BETWEEN min_value AND max_value";
+
+static const char MARK_SQL[] =
+    "SELECT format('ALTER DATABASE %I RESET hawser.former_name', $1::text),"
+    " (SELECT format('ALTER DATABASE %I SET hawser.former_name = %L', $2::text, $1) WHERE $2 <> '')";
+/* clang-format on */
+
+struct swap {
+    struct sql control;
+    struct sql watcher;
+    struct sql live; /* with an error of its own, because that database may be damaged */
+    struct sql other;
+};
+
+void
+swap_check(const struct app *app)
+{
+    sql_refuse(&app->control, SQL(OBSTACLES_SQL, app->name));
+}
+
+/* False if there was none. */
+static bool
+end_sessions(const struct sql *s, const char *database, int spared_pid)
+{
+    char pid[16];
+
+    (void)snprintf(pid, sizeof pid, "%d", spared_pid);
+    return sql_has_row(s,
+                       SQL("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = "
+                           "$1 AND pid <> $2",
+                           database,
+                           pid));
+}
+
+static void
+advance_sequences(struct swap *s)
+{
+    char *values = sql_text(&s->live, SQL(SEQUENCES_SQL));
+
+    sql_close(&s->live);
+    sql_run_each(&s->other, &s->other, SQL(ADVANCE_SQL, *values != '\0' ? values : "{}"));
+    free(values);
+}
+
+/* The statement takes its lock, and then waits five seconds for the sessions to end. Our own one in
+ * the live database goes last, when no other can draw a number any more. */
+static void
+rename_database(struct swap *s, const char *from, const char *to)
+{
+    char *text = sql_text(
+        &s->watcher,
+        SQL("SELECT format('ALTER DATABASE %I RENAME TO %I', $1::text, $2::text)", from, to));
+    PGconn *conn = s->control.conn;
+
+    if (sql_is_well(&s->control) && PQsendQuery(conn, text) != 1) {
+        sql_take(&s->control, NULL);
+    }
+    while (sql_is_well(&s->watcher) && PQconsumeInput(conn) == 1 && PQisBusy(conn) == 1) {
+        const bool is_locked = sql_has_row(&s->watcher, SQL(IS_LOCKED_SQL, from));
+
+        if (!end_sessions(&s->watcher, from, PQbackendPID(s->live.conn)) && is_locked &&
+            s->live.conn != NULL) {
+            advance_sequences(s);
+        }
+        sql_run(&s->watcher, SQL("SELECT pg_sleep(0.005)"));
+    }
+    for (PGresult *r; (r = PQgetResult(conn)) != NULL;) {
+        sql_take(&s->control, r);
+    }
+    free(text);
+}
+
+/* Leaves the transaction open, or rolls it back. */
+static void
+rename_both(const struct app *app, const char *other, const char *former)
+{
+    struct err of_live = {0};
+    struct sql_server apart = app->primary;
+    struct swap s = {.control = app->control, .watcher = sql_open(&app->primary, "postgres")};
+
+    apart.err = &of_live;
+    sql_run(&s.control, SQL("BEGIN; SET LOCAL lock_timeout = '10s'"));
+    if (*former != '\0') {
+        s.other = sql_open(&app->primary, other);
+        s.live = sql_open(&apart, app->name);
+        rename_database(&s, app->name, former);
+        sql_close(&s.live);
+        sql_close(&s.other);
+    }
+    rename_database(&s, other, app->name);
+    sql_run_each(&s.control, &s.control, SQL(MARK_SQL, app->name, former));
+    sql_close(&s.watcher);
+    if (!sql_is_well(&s.control)) {
+        PQclear(PQexec(s.control.conn, "ROLLBACK"));
+    }
+    if (sql_is_well(&s.control) && of_live.code != HA_OK) {
+        (void)fprintf(
+            app->change.context->err,
+            "hactl: note: the sequences go back too, because the live ones cannot be read: %s\n",
+            of_live.text);
+    }
+}
+
+/* A session that is missed here ends at its next read (fence/ha_fence/fresh.c). */
+static void
+end_sessions_on_standbys(const struct app *app, const char *former)
+{
+    const json_t *members = json_object_get(app->primary.picture, "members");
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        struct err ignored = {0};
+        const struct sql_server server = {
+            app->primary.context, app->primary.picture, json_array_get(members, i), &ignored};
+
+        if (!picture_bool(server.member, "is_streaming") ||
+            !picture_bool(server.member, "is_fresh")) {
+            continue;
+        }
+        struct sql standby = sql_open(&server, "postgres");
+        const int64_t until_ms = client_now_ms() + REPLAY_MS;
+
+        while (
+            client_now_ms() < until_ms &&
+            sql_has_row(
+                &standby,
+                SQL("SELECT pg_sleep(0.02) WHERE $1::name NOT IN (SELECT datname FROM pg_database)",
+                    former))) {
+        }
+        (void)end_sessions(&standby, former, 0);
+        sql_close(&standby);
+    }
+}
+
+char *
+swap_in(const struct app *app, const char *other, const char *why)
+{
+    struct err *err = app->primary.err;
+    char *former = sql_text(&app->control, SQL(NAME_SQL, app->name, why));
+
+    swap_check(app);
+    /* On a busy machine, a session may take longer to end than the server waits. */
+    for (int n = 1; err->code == HA_OK; n++) {
+        rename_both(app, other, former);
+        if (err->code == HA_OK || n == N_TRIES || PQstatus(app->control.conn) != CONNECTION_OK) {
+            break;
+        }
+        *err = (struct err){0};
+    }
+    if (err->code != HA_OK) {
+        return former;
+    }
+    sql_run(&app->control, SQL("COMMIT"));
+    if (err->code != HA_OK) {
+        (void)err_set(
+            err,
+            HA_EUNKNOWN,
+            "the primary was lost in the last step, which has taken effect wholly or not at all");
+    } else if (*former != '\0') {
+        end_sessions_on_standbys(app, former);
+    }
+    return former;
+}

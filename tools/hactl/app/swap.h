@@ -1,0 +1,25 @@
+/*
+ * swap.h - gives an application's name to another database, and keeps the one that had it.
+ *
+ * One transaction renames both, and nothing is committed before it. So an interruption leaves the
+ * live database as it was, and a declared one is never missing. Meanwhile the transaction's lock
+ * keeps new sessions out.
+ */
+#ifndef HA_HACTL_APP_SWAP_H
+#define HA_HACTL_APP_SWAP_H
+
+#include "tools/hactl/app/app.h"
+
+/* The databases that had the name $1. Only a superuser can give a database that mark. */
+#define SWAP_KEPT                                                                                  \
+    " FROM pg_database d JOIN pg_db_role_setting ON setdatabase = d.oid AND setrole = 0"           \
+    " WHERE 'hawser.former_name=' || $1 = ANY (setconfig)"                                         \
+    " AND datname ~ '_(before|undone)_[0-9]{8}_[0-9]{6}$'"
+
+/* Refuses a live database that cannot give its name away. */
+void swap_check(const struct app *app);
+
+/* `why` is "before" or "undone". Returns the live database's new name, or ""; to be freed. */
+char *swap_in(const struct app *app, const char *other, const char *why);
+
+#endif
