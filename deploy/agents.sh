@@ -124,6 +124,7 @@ show_status() {
     cat "$scratch/said"
     [ -z "${swarm[warning]:-}" ] || echo "${swarm[warning]}"
     tell_drift_of_file
+    [ ${#swarm[@]} -eq 0 ] || tell_age_of_saved
     return "$status"
 }
 

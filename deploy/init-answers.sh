@@ -110,7 +110,8 @@ pin_host_key() {
     ! ssh-keygen -F "$entry" 2>/dev/null | grep -F " ${key% *} " | grep -qvF "$key" ||
         die "--backup: $1 shows another host key than your known_hosts has; nothing was deployed"
     put PGBACKREST_REPO1_SFTP_HOST_FINGERPRINT "$(base64 -d <<<"${key#* }" | sha256sum | cut -d ' ' -f 1)"
-    say "backups go only to the server with this host key: $(ssh-keygen -l -f - <<<"$key" | cut -d ' ' -f 2)"
+    say "backups go only to the server with this host key: $(ssh-keygen -l -f - <<<"$key" | cut -d ' ' -f 2)" \
+        "(${kind^^}; ssh may show that of another kind)"
 }
 
 put_sftp() {
@@ -165,12 +166,12 @@ try_receivers() {
         die "--notify: a receiver does not work, and nothing was deployed. Correct that, and repeat this command"
 }
 
-# The options of `docker service create` with which a task reaches the repository as the servers do.
+# The options of `docker service create` with which a task reaches the repository $1 as the servers do.
 find_repository_options() {
     local name item secrets=${HAWSER_SECRETS:-}
     options=(--user 999:999 --read-only --mount "type=tmpfs,target=/tmp" --env PGBACKREST_IO_TIMEOUT=10)
-    [[ $HA_BACKUP != /* || ${extra[PGBACKREST_REPO1_TYPE]:-} = @(azure|gcs|sftp) ]] ||
-        options+=(--mount "type=bind,source=$HA_BACKUP,target=$HA_BACKUP")
+    [[ $1 != /* || ${extra[PGBACKREST_REPO1_TYPE]:-} = @(azure|gcs|sftp) ]] ||
+        options+=(--mount "type=bind,source=$1,target=$1")
     for name in "${!extra[@]}"; do options+=(--env "$name=${extra[$name]}"); done
     for item in ${secrets//,/ }; do
         name=${item%%=*}
@@ -184,7 +185,7 @@ try_repository() {
     local node said nodes options found=- left n=0 token=$RANDOM$RANDOM
     create_wanted_secrets
     [ -n "${HA_BACKUP:-}" ] || return 0
-    find_repository_options
+    find_repository_options "$HA_BACKUP"
     read -r -a nodes <<<"$DATABASE_NODES"
     for node in "${nodes[@]}"; do
         doing "trying the repository from $node"

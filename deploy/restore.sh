@@ -4,13 +4,92 @@
 # shellcheck source=deploy/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
+former_cluster='' # that this command has stopped
+has_new_file=''
+
 set_restore_target() {
     [ -z "${option[restore_to]}" ] || die "restore: allowed: one of --time, --lsn and --latest"
-    case $1 in
-    --lsn) [[ $2 = */* ]] || die "--lsn $2: allowed: a position such as 0/3000060" ;;
-    --time) [[ $2 = *:* ]] || die "--time $2: allowed: a time such as 2027-01-31T03:00:00+01:00" ;;
-    esac
-    option[restore_to]=$2
+    [[ $1 != --lsn || $2 = */* ]] || die "--lsn $2: allowed: a position such as 0/3000060"
+    option[restore_by]=$1 option[restore_to]=$2
+    option[zone]=$(readlink /etc/localtime || cat /etc/timezone 2>/dev/null) || true
+    option[zone]=${option[zone]##*zoneinfo/}
+}
+
+# Recovery knows that it has reached a time only by a later commit.
+archive_last_commits() {
+    local segment until=$((SECONDS + 60))
+    doing "archiving the last commits"
+    need_session
+    segment=$({ as_superuser "SET statement_timeout = '10s'; SET synchronous_commit = local; SELECT txid_current()" &&
+        as_superuser "SELECT pg_walfile_name(pg_switch_wal())"; } 2>/dev/null | tail -n 1) || return 0
+    until [[ $(as_superuser "SELECT count(*) FROM pg_stat_archiver WHERE last_archived_wal >= '$segment'") != 0 ]]; do
+        [ "$SECONDS" -lt "$until" ] || { warn "the last commits are not archived yet"; break; }
+        sleep 0.5
+    done
+}
+
+# $1: the databases' image.
+check_restore() {
+    local said options
+    doing "looking for that time in $HA_RESTORE_FROM"
+    find_repository_options "$HA_RESTORE_FROM"
+    said=$(TRIAL_SECONDS=900 try_in_task restore --constraint 'node.labels.database!=false' "${options[@]}" \
+        --entrypoint sh "$1" -c "$WITH_SECRETS" sh /usr/lib/hawser/habackup \
+        --repository "$HA_RESTORE_FROM" --target "$HA_RESTORE_TO" \
+        --cluster "$HA_RESTORE_CLUSTER" --timeline "$HA_RESTORE_TIMELINE" ${option[cluster]:+--chosen yes} \
+        --bin-dir /usr/lib/hawser/postgresql check) ||
+        die "${said:-no task has looked into the repository}"$'\n'"hawser: nothing was stopped or deployed"
+}
+
+# Earlier releases refuse here, so silence is no consent.
+demand_consent() {
+    local answer=''
+    doing ''
+    [ -z "${option[force]}" ] || return 0
+    [[ -t 0 && -t 2 ]] || die "$1; nothing was changed. With --force it goes on, and keeps the former volumes"
+    read -r -t 300 -p "hawser: $1. Go on? [y/N] " answer || true
+    [[ $answer = [yY]* ]] || die "aborted; nothing was changed"
+}
+
+# The declared settings, access rules and roles are in no backup. The file outlasts an interruption.
+keep_declared_settings() {
+    [ -z "$saved_settings" ] || return 0
+    need_session
+    hactl_in_session settings show </dev/null >"$scratch/settings" || die "the agents do not show their settings"
+    saved_settings=${option[env_file]}.settings
+    (umask 077 && sed '1{/^# version /d}' "$scratch/settings" >"$saved_settings")
+}
+
+keep_kinds_of_services() { option[gateway]=$1 option[witness]=$2; }
+
+# $1: the new volume; $2: the former one; $3: the former cluster; $4: its services. The file changes last, so after
+# an interruption before that, a deployment brings the former cluster back.
+move_to_volume() {
+    local service until=$((SECONDS + 180)) file=${option[env_file]}
+    local back="docker stack rm $STACK, set HAWSER_VOLUME=$2${3:+ and HA_CLUSTER_ID=$3}, and deploy"
+    [[ -f $file && -w $file ]] || die "$file must get the new volume's name, and cannot be written; nothing was changed"
+    refuse_masked_settings
+    end_session
+    doing "stopping the former cluster"
+    for service in $4; do remove service "$service"; done
+    while [[ -n $(database_here) && $SECONDS -lt $until ]]; do sleep 0.5; done
+    sed -i --follow-symlinks -E 's/^\s*(export\s+)?HAWSER_VOLUME\s*=/#&/' "$file"
+    printf '\n# The way back from this restore: %s.\nHAWSER_VOLUME=%s\n' "$back" "$1" >>"$file"
+    say "the volume $2 stays on each node, and $file has the new one. The way back: $back"
+    [ -z "$3" ] || say "to try another time instead, add --cluster ${HA_RESTORE_CLUSTER:-$3}"
+    read_files
+    former_cluster=$3 has_new_file=1
+}
+
+# $1: the cluster whose backups were checked.
+deploy_restore() {
+    local until=$((SECONDS + 180))
+    # The agents of other nodes may still be stopping.
+    while [[ -n $former_cluster && $SECONDS -lt $until ]] && { see_status || true; [ -n "${seen[cluster_id]}" ]; }; do
+        sleep 0.5
+    done
+    option[saved_cluster]=$1
+    decide deploy
 }
 
 # A restore takes as long as its data need, so only an outcome ends this.
@@ -27,7 +106,7 @@ wait_restored() {
             return 0
         elif [ -n "${seen[is_restore_ignored]:-}" ]; then
             die "nothing was restored: the volumes of $STACK have data already, and these are in service now;" \
-                "allowed: another STACK, or remove the stack and the volume ${HAWSER_VOLUME:-${STACK}_database} of each node"
+                "repeat this command to restore beside them"
         elif [ -n "${failure:=${seen[initdb_failure]:-}}" ]; then
             echo "$failure" >&2
             die "the restore fails, and is tried again every 30 s. The whole reason: $(me logs)." \
@@ -43,20 +122,21 @@ wait_restored() {
 }
 
 restore() {
-    local is_from_file=''
-    [[ -n ${option[from]} && -n ${option[restore_to]} ]] ||
-        die "restore --from REPOSITORY, with --time TIME, --lsn LSN or --latest"
+    [ -n "${option[restore_to]}" ] || die "restore [--from REPOSITORY], with --time TIME, --lsn LSN or --latest"
     ask_swarm || true
-    if [[ -f ${option[from]} || -p ${option[from]} ]]; then
-        is_from_file=1
+    if [[ -f ${option[from]} || -p ${option[from]} || -f ${option[from]}/format ]]; then
         prepare_restore_from_file
+        has_new_file=1
     else
         read_files
+        [ ! -e "${option[env_file]}.settings" ] || saved_settings=${option[env_file]}.settings
     fi
     option[wait]='' # that would give up after ten minutes
-    decide deploy
+    decide restore
     say "restoring; an interruption here does not stop it: $(me status)"
     wait_restored
-    [ -z "$is_from_file" ] ||
-        warn "that file leads to the former cluster's backups, and not to this one's; write a new one: $(me save FILE)"
+    rm -f "${option[env_file]}.settings"
+    [ -n "$has_new_file" ] || return 0
+    (decide distribute brings=files) || warn "the other managers lack the new file: $(me distribute)"
+    warn "a saved file leads to the former cluster's backups, and not to this one's; write a new one: $(me save FILE)"
 }

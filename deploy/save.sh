@@ -4,6 +4,7 @@
 #
 # The file is a tar archive: `format`, which has 1; `cluster`, its ID; `members`, their addresses; `hawser.env`;
 # `files/VARIABLE`, what that variable names; `secrets/NAME` and `labels/NAME`; `settings`, as hactl shows them.
+# Since 0.5.0, `contents` comes first, and lists the others.
 # shellcheck source=deploy/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
@@ -26,6 +27,33 @@ save_secrets() {
     in_session tar -c -C /run/secrets/saved . </dev/null | tar -x --no-same-owner --no-overwrite-dir -C "$1/secrets"
 }
 
+# What a saved file must have now. $1: the cluster's ID; $2: the file with its settings. A restore chooses the
+# members and the images anew, and the name of a config or a secret changes with its content.
+list_what_to_save() {
+    echo "$1"
+    grep -v '^#' "$2" || true
+    print_deployed | grep -vE '^(\w+_(IPS?|IMAGE)|POSTGRES_PRIMARY_NODE|HA_DECLARATION)=' || true
+    docker secret ls -q --filter "label=hawser.app.of=$STACK" | sort
+    docker service inspect --format '{{with .Spec.TaskTemplate.ContainerSpec}}{{range .Secrets}}{{println .SecretName}}
+        {{- end}}{{range .Configs}}{{println .ConfigName}}{{end}}{{end}}' "${STACK}_database" | sort
+} 2>/dev/null
+sum_of_saved() { list_what_to_save "$@" | sha256sum | cut -c 1-16; }
+
+# For the status, if the Swarm answers. Only a database's container is at hand without delay.
+tell_age_of_saved() {
+    local sum member
+    member=$(database_here)
+    [[ -n ${HA_BACKUP:-} && -n ${seen[head]:-} && -n $member ]] || return 0
+    timeout 5 docker exec "$member" hactl settings show >"$scratch/settings" 2>/dev/null || return 0
+    sum=$(timeout 5 docker config ls --filter "label=hawser.saved.of=$STACK" --format '{{.Label "hawser.saved"}}') ||
+        return 0
+    if [ -z "$sum" ]; then
+        warn "no saved file is on record, and the backups have no secret or setting. Write one: $(me save FILE)"
+    elif [ "$sum" != "$(sum_of_saved "${seen[cluster_id]}" "$scratch/settings")" ]; then
+        warn "the saved file is out of date, because the cluster, a secret or a setting has changed: $(me save FILE)"
+    fi
+}
+
 # $1: its path; $2: the cluster's ID; $3: the members; $4: the secrets.
 write_saved_file() {
     local all=$saved variable path
@@ -44,21 +72,44 @@ write_saved_file() {
     need_session
     hactl_in_session settings show </dev/null >"$all/settings" ||
         die "the agents do not show their settings: $(me status)"
-    tar -c -z -C "$all" . >"$scratch/saved.tar.gz"
+    (cd "$all" && find . -type f) >"$scratch/contents"
+    mv "$scratch/contents" "$all"
+    tar -c -z -C "$all" ./{contents,format,cluster,members,hawser.env,files,secrets,labels,settings} >"$scratch/saved.tar.gz"
     { cp "$scratch/saved.tar.gz" "$1.part" && sync "$1.part" && mv "$1.part" "$1"; } || die "$1 cannot be written"
     ! grep -qF "$MASK" "$all/settings" || warn "the agents show no secret of a declared setting, so a restore asks" \
         "for these; keep them yourself:"$'\n'"$(grep -F "$MASK" "$all/settings")"
     [ -z "${HA_TLS_DIR:-}" ] || warn "the certificates in $HA_TLS_DIR of each node are not in the file"
+    docker config rm "${STACK}_saved" >/dev/null 2>&1 || true
+    create_record saved "$(sum_of_saved "$2" "$all/settings")"
     say "wrote $1, which has every password. Keep it outside these machines, and save again after a change"
 }
 
 # ---- a restore from that file ----
 
+# A browser may have unzipped or unpacked the file, and its owner may have packed it again, also in a folder.
 unpack() {
-    mkdir -m 700 "$saved"
-    { tar -x -z --no-same-owner -C "$saved" -f "$1" && [ -s "$saved/format" ]; } 2>/dev/null ||
+    local packed=$scratch/packed layer found=''
+    if [ -d "$1" ]; then found=$1/format; else cat <"$1" >"$packed"; fi
+    for layer in "$scratch"/layer{1,2,3,4}; do
+        [[ -z $found && -f $packed ]] || break
+        mkdir -m 700 "$layer"
+        if [ "$(head -c 2 "$packed" | tr -d '\0')" = PK ]; then
+            unzip -q -d "$layer" "$packed" </dev/null || die "--from $1: a ZIP file, which unzip does not unpack here"
+        elif gzip -t <"$packed" 2>/dev/null; then
+            gzip -d <"$packed" >"$layer/inner"
+        else
+            tar -x --no-same-owner -C "$layer" -f "$packed" 2>/dev/null || break
+        fi
+        found=$(find "$layer" -maxdepth 3 -type f -name format -print -quit)
+        packed=$(find "$layer" -type f ! -name '.*' -print -quit)
+    done
+    [[ -s $found && -s ${found%/*}/cluster && -s ${found%/*}/hawser.env ]] ||
         die "--from $1: damaged, or no file of '$(me save FILE)'; allowed: such a file, or a repository"
+    saved=${found%/*}
     [ "$(<"$saved/format")" = "$SAVED_FORMAT" ] || die "--from $1: a newer deploy/hawser has written it; use that one"
+    # Without its gzip layer, a file that is cut short may look whole.
+    [ ! -e "$saved/contents" ] || (cd "$saved" && xargs -d '\n' ls -d <contents >/dev/null) ||
+        die "--from $1: damaged, because those parts are missing"
 }
 
 # What exists may have been corrected for this restore, and stays.
@@ -105,23 +156,27 @@ with_new_addresses() {
         NR > 1 || !/^# version / {print}' "$saved/settings"
 }
 
-# Sets the options `from` and `cluster`, and `saved_settings`.
+refuse_masked_settings() {
+    [ -z "$saved_settings" ] || ! grep -qF "$MASK" "$saved_settings" ||
+        die "$saved_settings has $MASK in the place of secrets, and nothing was deployed. Write them there, or" \
+            "remove those entries, and repeat this command"
+}
+
+# Sets the options `from` and `saved_cluster`, and `saved_settings`.
 prepare_restore_from_file() {
     local from=${option[from]} folder=${option[env_directory]}/restored
     option[trusts_new_hosts]=1
     unpack "$from"
     read_files "$saved/hawser.env"
     [ -n "$(peek HA_BACKUP)" ] || die "--from $from: that cluster had no HA_BACKUP, so its data are in no repository"
-    option[from]=$(peek HA_BACKUP) option[cluster]=${option[cluster]:-$(<"$saved/cluster")}
+    option[from]=$(peek HA_BACKUP) option[saved_cluster]=$(<"$saved/cluster")
     need_manager
     [ -d "$folder" ] || mkdir -m 700 "$folder"
     if has_own_file; then say "${option[env_file]} exists, and stays as it is"; else restore_file "$folder"; fi
     read_files
-    saved_settings=$folder/settings-${option[cluster]}-$(sha256sum <"$saved/settings" | cut -c 1-8)
+    saved_settings=$folder/settings-${option[cluster]:-${option[saved_cluster]}}-$(sha256sum <"$saved/settings" | cut -c 1-8)
     [ -e "$saved_settings" ] || { with_new_addresses >"$scratch/settings" && mv "$scratch/settings" "$saved_settings"; }
-    ! grep -qF "$MASK" "$saved_settings" ||
-        die "$saved_settings has $MASK in the place of secrets, and nothing was deployed. Write them there, or" \
-            "remove those entries, and repeat this command"
+    refuse_masked_settings
     decide look
     restore_secrets
     decide secrets

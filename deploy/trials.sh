@@ -6,6 +6,7 @@
 TRIAL_SECONDS=60
 session=''         # a container on this manager in which hactl is the operator and the superuser
 session_service='' # its service, if it is no database's
+hactl_run=()       # the container of a long hactl, and the file with its process
 
 # $1: the image; $2: its memory; then options of `docker run`. The engine may be on another machine, so the
 # container gets configs and init scripts on its standard input.
@@ -150,4 +151,23 @@ print_secret() {
     doing ''
     in_session cat /run/secrets/value </dev/null
     end_session
+}
+
+# Runs hactl $2... in the container $1. Docker passes no signal on, so end_hactl does.
+run_in_database() {
+    local terminal=() status=0
+    [[ ! -t 0 || ! -t 1 ]] || terminal=(-t)
+    doing ''
+    hactl_run=("$1" "/run/hawser/hactl-$$-$RANDOM")
+    # shellcheck disable=SC2016 # for the shell in the container
+    docker exec -i "${terminal[@]}" "$1" sh -c 'echo $$ >"$0" && exec hactl "$@"' "${hactl_run[1]}" "${@:2}" || status=$?
+    end_hactl
+    return "$status"
+}
+
+end_hactl() {
+    # shellcheck disable=SC2016 # the same
+    [ ${#hactl_run[@]} -eq 0 ] || docker exec "${hactl_run[0]}" sh -c \
+        'read -r pid <"$0"; rm "$0"; grep -qx hactl "/proc/$pid/comm" && kill "$pid"' "${hactl_run[1]}" 2>/dev/null || true
+    hactl_run=()
 }

@@ -27,7 +27,7 @@ is_file_deployed(const struct deployment *d)
 static void
 refuse_other_changes(struct deployment *d)
 {
-    cluster_keep_restore(d);
+    restore_keep(d);
     check_gateways(d);
     d->plan = plan_make(&d->swarm, stack_make(d));
     if (d->swarm.tasks == NULL) {
@@ -141,6 +141,14 @@ verb_save(struct deployment *d)
     }
     if (!is_set("HA_BACKUP")) {
         TELL("warn HA_BACKUP is not set, so the data are in no repository");
+    }
+    for (const struct image *image = d->images; image < d->images + d->n_images; image++) {
+        if (!image->is_of_registry && !image_is_of_a_release(image)) {
+            TELL("warn your image %s is not in the file, and a restore needs it. Keep it too: "
+                 "docker save -o image.tar %s",
+                 image->name,
+                 image->name);
+        }
     }
     if (*status_cluster(d->status) == '\0') {
         DIE("no cluster answers, so its settings cannot be saved: %s", me("status"));

@@ -1,5 +1,5 @@
 /*
- * What a deployment means for the cluster: its identity, its members, its primary, and a restore.
+ * What a deployment means for the cluster: its identity, its members and its primary.
  */
 #include <string.h>
 
@@ -37,6 +37,26 @@ cluster_recall(struct deployment *d)
     d->cluster_id = "";
 }
 
+json_t *
+cluster_probe_volumes(const struct deployment *d, int seconds, const char *script)
+{
+    TELL("doing looking into the volumes");
+    return probe("volumes",
+                 seconds,
+                 WORDS("--constraint",
+                       "node.labels.database!=false",
+                       "--env",
+                       format("PGDATA=%s", get_or_preset("PGDATA")),
+                       "--mount",
+                       format("type=volume,source=%s,target=/var/lib/"
+                              "postgresql,volume-label=com.docker.stack.namespace=%s",
+                              volume_name(),
+                              get("STACK")),
+                       d->images[0].reference,
+                       "-c",
+                       script));
+}
+
 /* A volume that is there and empty, or a node that is silent, may only lack its disk. */
 static bool
 is_removed_everywhere(const struct deployment *d)
@@ -45,22 +65,7 @@ is_removed_everywhere(const struct deployment *d)
     bool is_removed = volumes.status == 0 && !names_contain(volumes.text, volume_name());
 
     await_answers(); /* the probe makes the volume */
-    TELL("doing looking into the volumes");
-    const json_t *tasks =
-        probe("volumes",
-              PROBE_SECONDS,
-              WORDS("--constraint",
-                    "node.labels.database!=false",
-                    "--env",
-                    format("PGDATA=%s", get_or_preset("PGDATA")),
-                    "--mount",
-                    format("type=volume,source=%s,target=/var/lib/"
-                           "postgresql,volume-label=com.docker.stack.namespace=%s",
-                           volume_name(),
-                           get("STACK")),
-                    d->images[0].reference,
-                    "-c",
-                    LOOK_INTO_VOLUME));
+    const json_t *tasks = cluster_probe_volumes(d, PROBE_SECONDS, LOOK_INTO_VOLUME);
 
     EACH(node, d->swarm.nodes)
     {
@@ -208,45 +213,6 @@ cluster_plan_members(struct deployment *d)
     d->loss = "";
     if (!is_same && stack_runs(d)) {
         plan_other_members(d);
-    }
-}
-
-/* ---- a restore ---- */
-
-void
-cluster_keep_restore(const struct deployment *d)
-{
-    for (char **name =
-             items("HA_RESTORE_FROM HA_RESTORE_TO HA_RESTORE_CLUSTER HA_RESTORE_TIMELINE");
-         *name != NULL;
-         name++) {
-        set(*name, fact(d->running, *name));
-    }
-}
-
-void
-cluster_plan_restore(struct deployment *d)
-{
-    const bool is_restoring = *fact(d->running, "HA_RESTORE_FROM") != '\0' &&
-                              *picture_text(d->status, "restored") == '\0' &&
-                              !status_ignores_restore(d->status);
-
-    if (is_set("restore_to")) {
-        if (service_of(d, "database") != NULL && !is_restoring) {
-            DIE("the stack %s exists, and a restore founds a new cluster; allowed: another STACK, "
-                "or remove this stack first",
-                get("STACK"));
-        }
-        set("HA_RESTORE_FROM", get("from"));
-        set("HA_RESTORE_TO", get("restore_to"));
-        set("HA_RESTORE_CLUSTER", get("cluster"));
-        set("HA_RESTORE_TIMELINE", get("timeline"));
-        d->restores = true;
-    } else if (is_restoring && !is_set("HA_RESTORE_FROM")) {
-        /* Without these variables the tasks would restart, and found an empty cluster. */
-        cluster_keep_restore(d);
-        TELL("note the restore from %s has not ended, and goes on", get("HA_RESTORE_FROM"));
-        d->restores = true;
     }
 }
 

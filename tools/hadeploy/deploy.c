@@ -103,7 +103,7 @@ static void
 await_earlier_update(const struct deployment *d)
 {
     if ((*d->plan.awaits == '\0' && *d->plan.awaits_rollback == '\0') || is_set("force") ||
-        is_set("has_waited") || is("verb", "check")) {
+        is_set("has_waited") || names_contain("check restore", get("verb"))) {
         return;
     }
     await_answers();
@@ -145,8 +145,10 @@ deploy_check(struct deployment *d)
     end_if_faulty();
     await_earlier_update(d);
     versions_check(d);
-    tell_plan(d);
-    judge_plan(d);
+    if (!is("verb", "restore")) { /* which replaces all services */
+        tell_plan(d);
+        judge_plan(d);
+    }
     if (local_is_switched(d)) {
         judge_switch(d);
     }
@@ -161,7 +163,7 @@ deploy_check(struct deployment *d)
         TELL("note %s", *line);
     }
     weakenings = sentences(d->plan.weakenings, "; ");
-    if (is("verb", "check")) {
+    if (names_contain("check restore", get("verb"))) {
         return;
     }
     if ((*d->loss != '\0' || *weakenings != '\0') && !is_set("force")) {

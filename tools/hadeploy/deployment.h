@@ -108,8 +108,6 @@ const char *node_address(const json_t *node);
 const char *node_name_of(const json_t *node);
 bool node_is_ready(const json_t *node);
 bool node_has_label(const json_t *node, const char *name, const char *value);
-/* Of a size such as 4GB or 512MB. */
-long long bytes_of(const char *size);
 /* The least memory that a database gets, in bytes. */
 long long least_memory(const struct deployment *d);
 /* The addresses in these variables of the file, and of the running stack. */
@@ -222,10 +220,19 @@ bool subnet_has_member(const char *subnet);
 void cluster_recall(struct deployment *d);
 void cluster_plan_members(struct deployment *d);
 const char *cluster_leaving(const struct deployment *d);
-void cluster_plan_restore(struct deployment *d);
-void cluster_keep_restore(const struct deployment *d);
+/* Runs the script on each node of a database, with its volume. */
+json_t *cluster_probe_volumes(const struct deployment *d, int seconds, const char *script);
 void cluster_plan_primary(struct deployment *d);
 void cluster_judge(struct deployment *d);
+
+/* ---- restore.c ---- */
+
+#define RESTORE_VARIABLES "HA_RESTORE_FROM HA_RESTORE_TO HA_RESTORE_CLUSTER HA_RESTORE_TIMELINE"
+
+void restore_plan(struct deployment *d);
+void restore_keep(const struct deployment *d);
+/* What a restore has added to the volume's name, or "". */
+const char *restore_suffix(void);
 
 /* ---- job.c ---- */
 
@@ -280,6 +287,8 @@ void verb_rotate(struct deployment *d);
 void verb_add_app(struct deployment *d);
 void verb_admit_apps(struct deployment *d);
 void verb_app_password(struct deployment *d);
+void verb_restore(struct deployment *d);
+void verb_restore_app(struct deployment *d);
 void verb_save(struct deployment *d);
 void verb_list_members(struct deployment *d);
 void verb_first_settings(struct deployment *d);

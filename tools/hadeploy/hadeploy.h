@@ -109,6 +109,8 @@ void read_env_py(const char *path, char *text, size_t size, const json_t *env_li
 json_t *read_files(char *env, size_t env_size, char *env_py, size_t env_py_size);
 bool check_stack_name(void);
 void check_values(void);
+/* Of a size such as 4g or 512MB; 0 for any other text. */
+long long bytes_of(const char *size);
 void check_own_ports(const char *gateway);
 
 /* From `ports`, lines of "service port protocol mode constraints...". Returns NAME=port of each

@@ -100,6 +100,8 @@ static const struct {
     {"look_at_managers", verb_look_at_managers},
     {"push", verb_push},
     {"recover_file", verb_recover_file},
+    {"restore", verb_restore},
+    {"restore_app", verb_restore_app},
     {"rotate", verb_rotate},
     {"save", verb_save},
     {"secrets", make_secrets},

@@ -15,7 +15,7 @@ keeps_haproxy(const struct deployment *d)
     const json_t *pgpool = swarm_find(d->swarm.services, "Spec.Name", format("%s_pgpool", stack));
 
     return !is_set("gateway") &&
-           (is_set("updates") || names_contain("add_app admit_apps", get("verb"))) &&
+           (is_set("updates") || names_contain("add_app admit_apps restore", get("verb"))) &&
            names_contain(get("services"), format("%s_haproxy", stack)) &&
            below(pgpool, "Spec.Mode.Global") == NULL &&
            picture_int(pgpool, "Spec.Mode.Replicated.Replicas") == 0;
@@ -185,7 +185,7 @@ prepare_deployment(struct deployment *d)
     set("HACTL_PLANNED", "");
     cluster_recall(d);
     cluster_plan_members(d);
-    cluster_plan_restore(d);
+    restore_plan(d);
     find_witness(d);
     for (size_t i = 0; i < d->n_images; i++) {
         choose_image(d, &d->images[i]);

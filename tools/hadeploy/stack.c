@@ -223,6 +223,18 @@ add_database(const struct deployment *d, json_t *stack)
     if (is_set("HAWSER_VOLUME")) {
         put(mapping_at(stack, "volumes.database"), "name", volume_name());
     }
+    if (d->has_witness && *restore_suffix() != '\0') {
+        put(mapping_at(stack, "volumes.witness"),
+            "name",
+            of_stack(format("witness%s", restore_suffix())));
+    }
+    /* So the deployment after a restore takes these away without a restart. */
+    if (is_set("restore_to") || json_object_get(below(service_of(d, "database"), "Spec.Labels"),
+                                                "hawser.HA_RESTORE_FROM") != NULL) {
+        for (char **name = items(RESTORE_VARIABLES); *name != NULL; name++) {
+            add_live_variable(database, *name, get(*name));
+        }
+    }
     if (is_set("HAWSER_MEMORY")) {
         put(mapping_at(database, "deploy.resources.limits"),
             "memory",

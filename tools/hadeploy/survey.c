@@ -242,12 +242,6 @@ node_has_label(const json_t *node, const char *name, const char *value)
 }
 
 long long
-bytes_of(const char *size)
-{
-    return strtoll(size, NULL, 10) << (matches(size, "[Gg][Bb]$") ? 30 : 20);
-}
-
-long long
 least_memory(const struct deployment *d)
 {
     long long least = bytes_of(get("HAWSER_MEMORY"));

@@ -8,6 +8,7 @@
 #include "agent/config/spelling.h"
 #include "base/names.h"
 #include "base/system/address.h"
+#include "base/units.h"
 #include "tools/hadeploy/hadeploy.h"
 
 #define ALL "pgpool pgbouncer both haproxy"
@@ -35,10 +36,7 @@ static const struct {
     {ALL, "HAWSER_NETWORKS", "^([A-Za-z0-9][A-Za-z0-9_.-]*([, ]+|$))*$",
         "allowed: names of Docker networks, separated by commas"},
     {ALL, "HAWSER_VOLUME", "^[A-Za-z][A-Za-z0-9_.-]+$", "allowed: the name of a Docker volume"},
-    {ALL, "HAWSER_MEMORY", "^([1-9][0-9]{0,3}[Gg]|([3-9][0-9]{2}|[1-9][0-9]{3,6})[Mm])[Bb]$",
-        "allowed: a size such as 4GB or 1536MB, of at least 300MB"},
     {ALL, "HAWSER_APP_CONNECTIONS", "^[1-9][0-9]{0,4}$", "allowed: a number from 1 to 99999"},
-    {ALL, "HAWSER_LOG_SIZE", "^[1-9][0-9]{0,3}[MmGg][Bb]$", "allowed: a size such as 100MB or 1GB"},
     {BOUNCER, "PGBOUNCER_PUBLISH_MODE", NULL, NULL},
     {BOUNCER, "PGBOUNCER_ENDPOINT_MODE", NULL, NULL},
     {BOUNCER, "PGBOUNCER_REPLICAS", "^[1-8]$", "allowed: 1 to 8"},
@@ -79,6 +77,11 @@ set_canonical_spellings(void)
                                 ? canonical_addresses(typed)
                                 : spelling_canonical(v->name, typed);
 
+        /* The scripts of earlier releases read these two by themselves, in MB or GB. */
+        if (names_contain("HAWSER_MEMORY HAWSER_LOG_SIZE", v->name) && bytes_of(typed) >= 1 << 20 &&
+            !matches(typed, "^[1-9][0-9]*[MmGg][Bb]$")) {
+            value = format("%lldMB", bytes_of(typed) >> 20);
+        }
         if (strcmp(value, typed) != 0) {
             set(v->name, format("%s", value));
         }
@@ -94,6 +97,26 @@ check_choice(const char *name)
 
     if (config_parse_choice(name, get(name), v->words, &index, NULL) != HA_OK) {
         TELL("fault %s=%s: allowed: %s", name, get(name), v->words);
+    }
+}
+
+long long
+bytes_of(const char *size)
+{
+    uint64_t bytes = 0;
+
+    return units_parse(UNITS_BYTES, size, &bytes) ? (long long)bytes : 0;
+}
+
+static void
+check_size(const char *name, const char *least, const char *examples)
+{
+    if (is_set(name) && bytes_of(get(name)) < bytes_of(least)) {
+        TELL("fault %s=%s: allowed: a size such as %s, of at least %s",
+             name,
+             get(name),
+             examples,
+             least);
     }
 }
 
@@ -147,6 +170,8 @@ check_values(void)
             TELL("fault %s=%s: %s", RULES[i].name, value, RULES[i].otherwise);
         }
     }
+    check_size("HAWSER_MEMORY", "300MB", "4GB or 1536MB");
+    check_size("HAWSER_LOG_SIZE", "1MB", "100MB or 1GB");
     check_mesh("PGPOOL");
     if (names_contain(BOUNCER, gateway)) {
         check_mesh("PGBOUNCER");

@@ -1,6 +1,8 @@
 """HA_BACKUP reaches the databases' service, and `restore` founds a stack."""
+import gzip
 import shutil
 
+import docker_model
 from harness import check
 import rotations
 
@@ -9,6 +11,11 @@ IGNORED_BY_OLDER = {"drift": [{"what": "nothing was restored from HA_RESTORE_FRO
                                        "cluster had data already"}]}
 RESTORED = {"restored": "backup", "leader": "192.0.2.11", "declaration": {"primary": "192.0.2.11"}}
 FAILS = {"members": [{"is_fresh": True, "rule": 390, "why": "initdb fails: restore: x"}]}
+
+
+def restore_of(swarm):
+    labels = swarm.services()["database"]["Spec"]["Labels"]
+    return {name: labels[f"hawser.{name}"] for name in swarm.variables() if "_RESTORE_" in name}
 
 
 def a_repository_is_mounted_and_a_restore_needs_a_new_stack():
@@ -33,7 +40,7 @@ def a_repository_is_mounted_and_a_restore_needs_a_new_stack():
         swarm.hawser("deploy")
         yield from map(str, {"HA_RESTORE_FROM": "/mnt/old", "HA_RESTORE_TO": "latest",
                              "HA_RESTORE_CLUSTER": "00c0ffee", "HA_RESTORE_TIMELINE": "7"}.items()
-                       - swarm.variables().items())
+                       - restore_of(swarm).items())
         mounts = [(m["Source"], m["Target"], "ReadOnly" in m) for m in swarm.task()["Mounts"][-3:]]
         check(mounts == [("/mnt/new", "/mnt/new", False), ("/mnt/old", "/mnt/old", True),
                          ("hawser_database", "/var/lib/postgresql", False)], mounts)
@@ -56,11 +63,51 @@ def a_saved_file_is_restored_on_machines_with_other_addresses():
             "failed", "exit (64)") if service["Spec"]["Name"].endswith("_machines") else None
         swarm.status = RESTORED | {"cluster_id": "0123456789abcdef"}
         said = swarm.hawser(f"restore --from {saved} --latest") + str(swarm.services("shop"))
+        plain = gzip.decompress(swarm.dir.joinpath(saved).read_bytes())
+        swarm.write("plain", plain)
+        swarm.write("twice", gzip.compress(gzip.compress(plain)))
+        swarm.write("short", gzip.compress(plain)[:-99])
+        shutil.make_archive(f"{swarm.dir}/again", "tar", swarm.dir, "saved")
+        for name in "plain", "twice", "again.tar", "saved", "short":
+            swarm.hawser(f"restore --from {swarm.dir}/{name} --latest",
+                         "damaged" if name == "short" else "no manager", DOCKER_HOST="unix:///none")
         said += next(swarm.dir.glob("restored/settings-*")).read_text()
         yield from (f"no {wanted} in {said}" for wanted in (
-            "access rules and roles are in force", "HA_RESTORE_CLUSTER=00c0ffee",
+            "access rules and roles are in force", "HA_RESTORE_CLUSTER': '00c0ffee",
             "shop_ha_secret.2", "shop_pg_hba.conf_", "[tags 192.0.2.12]") if wanted not in said)
 
 
-CHECKS = (a_repository_is_mounted_and_a_restore_needs_a_new_stack,
+def a_cluster_is_set_back_beside_its_volumes():
+    restore = "restore --time 2026-07-01T14:30 --force"
+
+    def failing(name, status):
+        swarm.answer_of_task = lambda service, _: (
+            status, "exit (4)") if service["Spec"]["Name"].endswith(name) else None
+
+    def volumes():
+        return [swarm.task(name)["Mounts"][-1]["Source"] for name in ("database", "witness")]
+    with rotations.deployed("HA_BACKUP=/mnt\nTZ=Europe/Madrid\n") as swarm:
+        before = str(swarm.services())
+        failing("_volumes", "failed")
+        swarm.hawser(restore, "node2 has no room")
+        failing("_restore", "rejected")
+        swarm.hawser(restore, "nothing was stopped")
+        failing("none", "")
+        swarm.hawser("restore --latest", "With --force it goes on")
+        check(str(swarm.services()) == before, "a refusal has changed the stack")
+        swarm.healthy_status = lambda: docker_model.Engine.healthy_status(swarm) | (
+            RESTORED if swarm.services() and "restored" in volumes()[0] else {})
+        said = swarm.hawser(restore)
+        check("14:30:00 CEST" in said and "roles are in force" in said and
+              "HAWSER_VOLUME=hawser_database and HA_CLUSTER_ID=0123456789abcdef" in said, said)
+        check(all("-restored-" in name for name in volumes()), volumes())
+        check(restore_of(swarm).items() > {"HA_RESTORE_TO": "2026-07-01T14:30:00+02:00",
+                                           "HA_RESTORE_CLUSTER": "0123456789abcdef"}.items(), said)
+        check("no task restarts" in swarm.hawser("deploy") and not any(restore_of(swarm).values()),
+              "the next deployment restarts the databases, or restores again")
+    return ()
+
+
+CHECKS = (a_cluster_is_set_back_beside_its_volumes,
+          a_repository_is_mounted_and_a_restore_needs_a_new_stack,
           a_saved_file_is_restored_on_machines_with_other_addresses)

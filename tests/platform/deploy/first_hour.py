@@ -43,14 +43,14 @@ def init_refuses_other_answers_for_a_file_that_exists():
 
 
 def the_stack_has_the_bounds_of_the_file():
-    text = RIGHT + "HAWSER_MEMORY=3gb\nHAWSER_LOG_SIZE=100MB\n"
+    text = RIGHT + "HAWSER_MEMORY=3g\nHAWSER_LOG_SIZE=100m\n"
     said = hawser_on_a_swarm(text, "check", "--print")[1]
     if f'memory: "{3 << 30}"' not in said or said.count(f'max-size: "{25 << 20}"') != 2:
         yield said[-900:]
     if re.search("memory:|max-size", said := hawser_on_a_swarm(RIGHT, "check", "--print")[1]):
         yield f"a file without them: {said[-900:]}"
-    for line in ("HAWSER_MEMORY=4", "HAWSER_MEMORY=4MB", "HAWSER_MEMORY=1.5GB",
-                 "HAWSER_LOG_SIZE=100m"):
+    for line in ("HAWSER_MEMORY=4", "HAWSER_MEMORY=4MB", "HAWSER_MEMORY=1,5GB",
+                 "HAWSER_LOG_SIZE=100"):
         status, said = hawser_on_a_swarm(f"{RIGHT}{line}\n")
         if status != 1 or f"{line}: allowed: a size" not in said:
             yield f"{line}: {status}: {said}"

@@ -1,0 +1,257 @@
+/*
+ * A restore founds a new cluster. Where the stack has data, the new cluster gets other volumes, so
+ * nothing is deleted, and nothing stops before the time and the room are checked.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "tools/hactl/common/typed_time.h"
+#include "tools/hadeploy/deployment.h"
+
+#define SUFFIX "-restored-"
+#define VOLUME_SECONDS 300
+/* The answer is 0 for nothing, 3 for data, and 4 for data without room for as many again. */
+#define LOOK_INTO_VOLUME                                                                           \
+    "[ -e \"$HA_STATE_DIR/log\" ] || [ -e \"$PGDATA/PG_VERSION\" ] || exit 0\n"                    \
+    "used=$(du -sm --exclude=pg_wal \"$PGDATA\" 2>/dev/null | cut -f 1)\n"                         \
+    "free=$(df -m --output=avail /var/lib/postgresql | tail -n 1)\n"                               \
+    "exit $((free > ${used:-0} * 9 / 8 + 512 ? 3 : 4))"
+#define OCCUPIED 3
+#define TOO_FULL 4
+
+/* The stack's TZ comes before the zone of this manager's clock. */
+static const char *
+restore_target(void)
+{
+    const char *typed = get("restore_to");
+    const char *zone = format("%s", get("TZ"));
+    struct typed_time understood;
+    struct err err = {0};
+
+    if (same(in_small_letters(typed), "latest")) {
+        return "latest";
+    }
+    if (!is("restore_by", "--time")) {
+        return typed;
+    }
+    set_here("TZ", *zone != '\0' ? zone : get("zone"));
+    if (typed_time_read(typed, TYPED_PAST, strtoll(get("begun"), NULL, 10), &understood, &err) !=
+        HA_OK) {
+        DIE("--time %s: %s", typed, err.text);
+    }
+    set_here("TZ", zone);
+    if (!is("verb", "deploy")) {
+        TELL("complain hawser: the time is %s", understood.spoken);
+    }
+    return format("%s", understood.exact);
+}
+
+const char *
+restore_suffix(void)
+{
+    const char *suffix = strstr(volume_name(), SUFFIX);
+
+    return matches(volume_name(), SUFFIX "[0-9]{8}-[0-9]{6}$") ? suffix : "";
+}
+
+void
+restore_keep(const struct deployment *d)
+{
+    for (char **name = items(RESTORE_VARIABLES); *name != NULL; name++) {
+        set(*name, fact(d->running, *name));
+    }
+}
+
+static bool
+is_under_way(const struct deployment *d)
+{
+    return *fact(d->running, "HA_RESTORE_FROM") != '\0' &&
+           *picture_text(d->status, "restored") == '\0' && !status_ignores_restore(d->status);
+}
+
+static void
+take_options(const struct deployment *d)
+{
+    char *from = format("%s", get_or("from", get("HA_BACKUP")));
+
+    while (matches(from, "[^:/]/+$")) {
+        from[strlen(from) - 1] = '\0';
+    }
+    if (*from == '\0') {
+        DIE("restore: %s has no HA_BACKUP; allowed: --from REPOSITORY, or --from FILE",
+            get("env_file"));
+    }
+    const char *own =
+        is_under_way(d) ? fact(d->running, "HA_RESTORE_CLUSTER") : record_of(d, "cluster");
+
+    set("HA_RESTORE_FROM", from);
+    set("HA_RESTORE_TO", restore_target());
+    set("HA_RESTORE_CLUSTER",
+        in_small_letters(get_or("cluster", get_or("saved_cluster", is_set("from") ? "" : own))));
+    set("HA_RESTORE_TIMELINE", get("timeline"));
+}
+
+void
+restore_plan(struct deployment *d)
+{
+    if (is_set("restore_to")) {
+        take_options(d);
+        d->restores = true;
+    } else if (is_under_way(d) && !is_set("HA_RESTORE_FROM")) {
+        /* Without these variables the tasks would restart, and found an empty cluster. */
+        restore_keep(d);
+        TELL("note the restore from %s has not ended, and goes on", get("HA_RESTORE_FROM"));
+        d->restores = true;
+    }
+}
+
+static bool
+has_data(const struct deployment *d)
+{
+    const json_t *tasks = cluster_probe_volumes(d, VOLUME_SECONDS, LOOK_INTO_VOLUME);
+    const char *silent = "";
+    bool is_occupied = service_of(d, "database") != NULL;
+
+    await_answers();
+    EACH(node, d->swarm.nodes)
+    {
+        const int64_t answer = picture_int(swarm_find(tasks, "node", node_name_of(node)), "answer");
+
+        if (!names_contain(listed(DATABASES), node_address(node)) || !node_is_ready(node)) {
+            continue;
+        }
+        if (answer == TOO_FULL) {
+            TELL("fault %s has no room for a second copy beside its volume %s. Enlarge its disk, "
+                 "or set one database back: %s",
+                 node_name_of(node),
+                 volume_name(),
+                 me("app restore NAME --time TIME"));
+        } else if (answer != OCCUPIED && !probe_has(tasks, node_name_of(node), "Complete")) {
+            silent = with(silent, " ", node_name_of(node));
+        }
+        is_occupied |= answer == OCCUPIED;
+    }
+    if (is_occupied && *silent != '\0') {
+        TELL("fault no task has looked into the volume of %s; try again", silent);
+    }
+    end_if_faulty();
+    return is_occupied;
+}
+
+/* A new cluster is founded by its primary, with a majority. */
+static void
+demand_founders(const struct deployment *d)
+{
+    const char *ready = "";
+
+    EACH(node, d->swarm.nodes)
+    {
+        if (node_is_ready(node) && names_contain(listed(VOTERS), node_address(node))) {
+            ready = with(ready, " ", node_address(node));
+        }
+    }
+    if (!names_contain(ready, get("PRIMARY_IP")) || 2 * count(ready) <= count(listed(VOTERS))) {
+        DIE("PRIMARY_IP: a new cluster needs that machine and most others, but only these run: %s; "
+            "nothing was changed",
+            ready);
+    }
+}
+
+static const char *
+next_volume(void)
+{
+    const time_t now = (time_t)strtoll(get("begun"), NULL, 10);
+    char stamp[32];
+    struct tm utc;
+
+    (void)strftime(stamp, sizeof stamp, "%Y%m%d-%H%M%S", gmtime_r(&now, &utc));
+    return format("%.*s" SUFFIX "%s",
+                  (int)(strlen(volume_name()) - strlen(restore_suffix())),
+                  volume_name(),
+                  stamp);
+}
+
+static void
+set_back(const struct deployment *d)
+{
+    const char *services = "";
+
+    demand_founders(d);
+    if (is_set("HAWSER_VOLUME") && *place_of_variable("HAWSER_VOLUME") == '\0') {
+        DIE("HAWSER_VOLUME: a restore beside the data changes it; allowed: in %s, and not in the "
+            "environment",
+            get("env_file"));
+    }
+    if (*status_cluster(d->status) == '\0' && !is_set("saved_cluster")) {
+        TELL("warn no agent tells the declared settings and access rules, so the new cluster lacks "
+             "them; --from a saved file has them");
+    }
+    STEP("demand_consent",
+         format("the stack %s has data, and a restore founds a new cluster beside them. It stops "
+                "all applications' databases until that serves",
+                get("STACK")));
+    for (char **name = items("declare pgpool pgbouncer haproxy witness database"); *name != NULL;
+         name++) {
+        services = service_of(d, *name) != NULL && is_ours(d, *name)
+                       ? with(services, " ", of_stack(*name))
+                       : services;
+    }
+    if (*status_cluster(d->status) != '\0') {
+        STEP("keep_declared_settings");
+    }
+    STEP("keep_kinds_of_services", get("gateway"), d->has_witness ? "1" : "");
+    STEP("move_to_volume", next_volume(), volume_name(), record_of(d, "cluster"), services);
+}
+
+/* An image of an earlier release cannot check a time. */
+void
+verb_restore(struct deployment *d)
+{
+    prepare_deployment(d);
+    const bool needs_volume = !is_under_way(d) && has_data(d);
+    const char *label = image_label(d->images[0].local, "hawser.hadeploy");
+
+    if (needs_volume) {
+        deploy_check(d);
+    }
+    if (*picture_leader(d->status) != '\0' && is("HA_RESTORE_FROM", get("HA_BACKUP"))) {
+        STEP("archive_last_commits");
+    }
+    if (same(label, get("protocol"))) {
+        STEP("check_restore", d->images[0].reference);
+    } else if (needs_volume) {
+        DIE("the stack %s has data, and a restore founds a new cluster, which the image of an "
+            "earlier release cannot check first; allowed: another STACK, or first: %s",
+            get("STACK"),
+            me("update"));
+    }
+    if (needs_volume) {
+        set_back(d);
+    }
+    STEP("deploy_restore", get("HA_RESTORE_CLUSTER"));
+}
+
+void
+verb_restore_app(struct deployment *d)
+{
+    prepare_variables(d);
+    if (container_of(d, "database") == NULL) {
+        DIE("app restore: no database of the stack %s runs on this machine. Type this on one that "
+            "has a database: docker exec -it CONTAINER hactl app restore NAME --time TIME",
+            get("STACK"));
+    }
+    json_t *words =
+        WORDS("run_in_database", picture_text(container_of(d, "database"), "Id"), "app", "restore");
+
+    if (is_set("restore_to")) {
+        ADD(words, "--time", restore_target());
+    }
+    for (char **flag = items("undo finish force"); *flag != NULL; flag++) {
+        if (is_set(*flag)) {
+            ADD(words, format("--%s", *flag));
+        }
+    }
+    ADD(words, get("name"));
+    step(words);
+}
