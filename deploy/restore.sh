@@ -28,7 +28,7 @@ archive_last_commits() {
     done
 }
 
-# $1: the databases' image.
+# $1: the databases' image. Without $2, a newer cluster that descends from this one is a refusal.
 check_restore() {
     local said options
     doing "looking for that time in $HA_RESTORE_FROM"
@@ -36,7 +36,7 @@ check_restore() {
     said=$(TRIAL_SECONDS=900 try_in_task restore --constraint 'node.labels.database!=false' "${options[@]}" \
         --entrypoint sh "$1" -c "$WITH_SECRETS" sh /usr/lib/hawser/habackup \
         --repository "$HA_RESTORE_FROM" --target "$HA_RESTORE_TO" \
-        --cluster "$HA_RESTORE_CLUSTER" --timeline "$HA_RESTORE_TIMELINE" ${option[cluster]:+--chosen yes} \
+        --cluster "$HA_RESTORE_CLUSTER" --timeline "$HA_RESTORE_TIMELINE" ${2:+--chosen yes} \
         --bin-dir /usr/lib/hawser/postgresql check) ||
         die "${said:-no task has looked into the repository}"$'\n'"hawser: nothing was stopped or deployed"
 }

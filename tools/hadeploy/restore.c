@@ -210,7 +210,10 @@ verb_restore(struct deployment *d)
 {
     prepare_deployment(d);
     const bool needs_volume = !is_under_way(d) && has_data(d);
-    const char *label = image_label(d->images[0].local, "hawser.hadeploy");
+    const char *label = fact(below(d->images[0].local, "Config.Labels"), "hawser.hadeploy");
+    const bool is_chosen =
+        is_set("cluster") ||
+        (is_set("HA_RESTORE_CLUSTER") && is("HA_RESTORE_CLUSTER", status_cluster(d->status)));
 
     if (needs_volume) {
         deploy_check(d);
@@ -219,7 +222,7 @@ verb_restore(struct deployment *d)
         STEP("archive_last_commits");
     }
     if (same(label, get("protocol"))) {
-        STEP("check_restore", d->images[0].reference);
+        STEP("check_restore", d->images[0].reference, is_chosen ? "yes" : "");
     } else if (needs_volume) {
         DIE("the stack %s has data, and a restore founds a new cluster, which the image of an "
             "earlier release cannot check first; allowed: another STACK, or first: %s",
