@@ -21,6 +21,9 @@
 #define CONFIRM_LEAVING_MS 3000 /* an agent that was told to end has less time */
 
 #define CONFIRM_KILLED_MS 2000 /* what the successor lacks then is not on its way */
+/* From the stop on. Then gateways would let their clients fail, so the old primary serves again. */
+#define REPLAY_MS (HOLD_WORK_MS - 5000)
+#define REPLAY_END_MS 1000 /* the last of a backlog does not count as work */
 
 #define OVER MACHINE_BIT(HANDOVER_NONE)
 
@@ -247,6 +250,20 @@ last_record_lsn(const struct core *core)
                : 0;
 }
 
+/* The successor was close when the checkpoint began, but may have fallen behind since. */
+static void
+follow_replay(struct core *core, const struct peer_view *to)
+{
+    struct machine *machine = &core->handover.machine;
+    const struct mono until = mono_add(core->now, REPLAY_END_MS);
+    const int64_t more_ms = mono_sub(until, machine->since) - ROWS[HANDOVER_CONFIRM].at_most_ms;
+
+    if (to != NULL && to->status.is_working && more_ms > 0 &&
+        mono_sub(until, core->server.op_at) <= REPLAY_MS) {
+        machine_excuse(machine, more_ms);
+    }
+}
+
 /* Stopped: does the successor have the very last record? */
 static void
 confirm(struct core *core, struct effect_list *fx)
@@ -278,6 +295,7 @@ confirm(struct core *core, struct effect_list *fx)
         call_off(core, fx, "the successor did not confirm the last record");
         return;
     }
+    follow_replay(core, to);
     core_explain(core, fx, RULE_HANDOVER_CONFIRM);
 }
 

@@ -213,6 +213,32 @@ without_the_word_it_serves_again(void **state)
     assert_int_equal(core.durable.released_reign, 0);
 }
 
+static void
+a_successor_that_replays_is_waited_for_while_gateways_hold_the_clients(void **state)
+{
+    static const struct {
+        int64_t works_ms;
+        int64_t called_off_ms;
+    } CASES[] = {{0, 10000}, {15000, 16000}, {900000, 25000}};
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(CASES); i++) {
+        begin();
+        struct peer_view *to = scene_peer(&core, N2);
+
+        core.server.op_at = core.now;
+        to->status.pg.replay_lsn = LAST_LSN;
+        for (int64_t ms = 0; ms <= CASES[i].called_off_ms; ms += 100) {
+            assert_int_not_equal(core.handover.machine.state, HANDOVER_NONE);
+            to->heard_at = core.now = mono_add(core.server.op_at, ms);
+            to->status.is_working = ms <= CASES[i].works_ms;
+            fx.n = 0;
+            assert_false(is_given_back());
+        }
+        assert_int_equal(core.handover.machine.state, HANDOVER_NONE);
+    }
+}
+
 /* Another is declared while the server is stopped: nobody will give the word that is waited for. */
 static void
 withdrawn_it_serves_again_at_once(void **state)
@@ -320,6 +346,7 @@ main(void)
         cmocka_unit_test(a_stop_that_was_not_clean_gives_nothing_back),
         cmocka_unit_test(after_a_kill_the_end_of_the_wal_is_the_last_record),
         cmocka_unit_test(without_the_word_it_serves_again),
+        cmocka_unit_test(a_successor_that_replays_is_waited_for_while_gateways_hold_the_clients),
         cmocka_unit_test(withdrawn_it_serves_again_at_once),
         cmocka_unit_test(nothing_is_stopped_while_raft_has_no_leader),
         cmocka_unit_test(one_that_was_called_off_is_taken_back_in_the_log),
