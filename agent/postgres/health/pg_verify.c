@@ -55,7 +55,10 @@ struct database {
 static int
 connect_to(struct pg_job *job, void *name)
 {
-    pg_job_use_session(job, pg_postmaster_session(job->pg, job->pg->config.run_dir, name));
+    struct pg_session *session = pg_postmaster_session(job->pg, job->pg->config.run_dir, name);
+
+    pg_session_count_progress(session); /* sizes and lists of relations grow with the data */
+    pg_job_use_session(job, session);
     return HA_OK;
 }
 

@@ -9,8 +9,11 @@
 #include "agent/postgres/sql/pg_way.h"
 #include "base/memory.h"
 #include "base/system/clear_password.h"
+#include "base/system/proc.h"
 
 #define DETOUR_MS 5000 /* then the usual way is tried again, which may be a line in the log */
+#define LOOKS_IN_TIMEOUT 10
+#define WORKING_TICKS 2 /* between two looks; a backend that only waits needs fewer */
 
 enum session_phase {
     PHASE_DOWN = 0,
@@ -37,6 +40,9 @@ struct pg_session {
     uv_timer_t *timer; /* the deadline; also starts a question, so that no answer comes at once */
     char *sql;         /* the question, until it is sent */
     unsigned timeout_ms;
+    bool counts_progress;
+    unsigned n_idle_looks; /* in a row */
+    uint64_t backend_ticks;
     pg_answer_fn done;
     void *data;
 };
@@ -242,6 +248,34 @@ on_deadline(uv_timer_t *timer)
                  s->phase == PHASE_CONNECTING ? "no connection in time" : "no answer in time");
 }
 
+static bool
+has_backend_worked(struct pg_session *s)
+{
+    const uint64_t before = s->backend_ticks;
+    struct proc_stat backend;
+
+    (void)proc_stat_read(PQbackendPID(s->conn), &backend);
+    s->backend_ticks = backend.cpu_ticks;
+    return s->backend_ticks >= before + WORKING_TICKS;
+}
+
+static void
+on_look(uv_timer_t *timer)
+{
+    struct pg_session *s = timer->data;
+
+    s->n_idle_looks = has_backend_worked(s) ? 0 : s->n_idle_looks + 1;
+    if (s->n_idle_looks >= LOOKS_IN_TIMEOUT) {
+        on_deadline(timer);
+    }
+}
+
+void
+pg_session_count_progress(struct pg_session *s)
+{
+    s->counts_progress = true;
+}
+
 void
 pg_session_extend(struct pg_session *s)
 {
@@ -254,7 +288,15 @@ static void
 question_send(struct pg_session *s)
 {
     s->phase = PHASE_ASKING;
-    (void)uv_timer_start(s->timer, on_deadline, s->timeout_ms, 0);
+    if (s->counts_progress) {
+        const unsigned look_ms = s->timeout_ms / LOOKS_IN_TIMEOUT + 1;
+
+        s->n_idle_looks = 0;
+        (void)has_backend_worked(s);
+        (void)uv_timer_start(s->timer, on_look, look_ms, look_ms);
+    } else {
+        (void)uv_timer_start(s->timer, on_deadline, s->timeout_ms, 0);
+    }
     if (PQsendQuery(s->conn, s->sql) == 0) {
         session_fail(s, HA_EUNREACHABLE, PQerrorMessage(s->conn));
         return;

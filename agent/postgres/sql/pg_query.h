@@ -82,6 +82,10 @@ int pg_session_ask(struct pg_session *session,
 /* The time of the question under way begins again. `session` may be NULL. */
 void pg_session_extend(struct pg_session *session);
 
+/* From now on a question's time counts from the last work of its backend. Only for a server that
+ * this agent has started, because the backend is looked up in /proc. */
+void pg_session_count_progress(struct pg_session *session);
+
 bool pg_session_is_busy(const struct pg_session *session);
 /* It has a connection that waits for a question. */
 bool pg_session_is_open(const struct pg_session *session);

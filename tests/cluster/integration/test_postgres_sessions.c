@@ -201,6 +201,40 @@ a_server_that_is_older_than_expected_answers(void **state)
     assert_int_equal(a.rc, HA_OK);
 }
 
+static void
+a_question_outlasts_its_time_only_while_its_backend_works(void **state)
+{
+    static const char WORK[] =
+        "DO $$ BEGIN WHILE clock_timestamp() < now() + '4 s' LOOP END LOOP; END $$";
+    static const struct {
+        const char *sql;
+        bool counts_progress;
+        int rc;
+    } CASES[] = {
+        {WORK, false, HA_ETIMEOUT}, {"SELECT pg_sleep(8)", true, HA_ETIMEOUT}, {WORK, true, HA_OK}};
+    const struct pg_session_config config = {.loop = &loop,
+                                             .host = a.run_dir,
+                                             .port = FIXTURE_PORT,
+                                             .user = a.config.superuser,
+                                             .database = "template1",
+                                             .passfile = "",
+                                             .connect_ms = 60000};
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(CASES); i++) {
+        struct pg_session *session = pg_session_open(&config);
+
+        if (CASES[i].counts_progress) {
+            pg_session_count_progress(session);
+        }
+        a.is_done = false;
+        assert_int_equal(pg_session_ask(session, CASES[i].sql, 2500, on_answer, &a), HA_OK);
+        node_wait(&a, node_is_done, "its answer");
+        pg_session_close(session);
+        assert_int_equal(a.rc, CASES[i].rc);
+    }
+}
+
 static bool
 commits_wait_for_nobody(struct node *node)
 {
@@ -295,6 +329,7 @@ main(void)
         cmocka_unit_test(no_setting_of_a_database_reaches_the_agent),
         cmocka_unit_test(nor_a_standby_and_what_it_asks_the_primary),
         cmocka_unit_test(a_server_that_is_older_than_expected_answers),
+        cmocka_unit_test(a_question_outlasts_its_time_only_while_its_backend_works),
         cmocka_unit_test(what_alter_system_makes_of_the_agents_settings_is_put_back),
         cmocka_unit_test(a_line_behind_the_agents_settings_is_put_back_too),
     };
