@@ -10,6 +10,7 @@
 #include "agent/core/bootstrap/rules_rebuild.h"
 #include "agent/core/bootstrap/rules_survey.h"
 #include "agent/core/health/rules_sick.h"
+#include "agent/core/membership/other_cluster.h"
 #include "agent/core/primary/rules_holder.h"
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/replication/rules_sync.h"
@@ -35,6 +36,17 @@
 #define REPLAYED_MS 500 /* some looks without a new position */
 #define DELAYED_MS 2000 /* that replay waits for its delay shows only after a second */
 
+/* A cluster that was restored at the same addresses has the same system identifier, and may have
+ * the same passwords. Only its agents tell it apart. */
+static bool
+is_of_other_cluster(const struct core *core, const char *address)
+{
+    const struct member *m = state_member_at(&core->state, address);
+    const struct peer_view *p = m == NULL ? NULL : core_peer(core, m->id);
+
+    return p != NULL && other_cluster_is_at(core, p);
+}
+
 /* The address to follow: of a holder whose reign is open. NULL while there is none. */
 static const char *
 upstream(const struct core *core)
@@ -46,7 +58,7 @@ upstream(const struct core *core)
         return site_source(core);
     }
     if (m == NULL || s->is_vacant || !s->is_opened || sync_is_frozen(core) ||
-        strcmp(m->address, core->config.address) == 0) {
+        strcmp(m->address, core->config.address) == 0 || is_of_other_cluster(core, m->address)) {
         return NULL;
     }
     return m->address;
@@ -480,6 +492,10 @@ leaves_other_history(struct core *core, struct effect_list *fx)
     } else if (core->durable.parted_lsn != 0) {
         core_explain(core, fx, RULE_STOPS_FOR_REBUILD, REBUILD_WHY_PARTED);
         (void)effect_pg(core, fx, PG_OP_STOP_FAST, NULL);
+    } else if (core->pg.upstream[0] != 0 && !core_is_standby_leader(core) &&
+               is_of_other_cluster(core, core->pg.upstream)) {
+        core_explain(core, fx, RULE_DISCONNECTING, core->pg.upstream, "it is of another cluster");
+        (void)effect_pg(core, fx, PG_OP_FOLLOW, "");
     } else if (core->pg.upstream[0] != 0 && unasked_bars_stream(core)) {
         core_explain(core, fx, RULE_AWAITS_PRIMARYS_AGENT);
         (void)effect_pg(core, fx, PG_OP_FOLLOW, "");

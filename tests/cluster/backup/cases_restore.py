@@ -60,7 +60,8 @@ def a_dropped_table_is_restored_across_a_failover(run):
              lambda: kept.metric("hawser_other_cluster_agents") == 2)
     wait_for("the old member's server", lambda: kept.sql("SELECT 1", check=False))
     check(kept.status()["cluster_id"] == old_id, "the old member has joined the new cluster")
-    # The data tell, because a WAL receiver shows "streaming" for a moment even at a refused try.
+    wait_for("the old member to ask the new primary for no WAL",
+             lambda: kept.sql("SHOW primary_conninfo") == "", 20)
     check(kept.sql("SELECT pg_is_in_recovery(), to_regclass('restored')") == "t|",
           "the old member takes writes, or has those of the new cluster")
     check(lab.writable() == [n1] and n1.sql(SUM) == wanted, "the old member has disturbed it")
