@@ -54,7 +54,7 @@ ARG PG_MAJOR
 ARG EXTENSIONS=""
 ARG LOCALES=""
 ARG JIT=off
-COPY container/common.sh container/install-database /tmp/container/
+COPY container/common.sh container/install-database container/renew-pgbackrest /tmp/container/
 RUN /tmp/container/install-database && rm -r /tmp/container
 
 # Only the files of BASE are taken. The official image declares a volume at /var/lib/postgresql/data,

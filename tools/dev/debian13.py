@@ -34,6 +34,15 @@ cd /src
 umount --lazy /old
 exec env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LANG=C.UTF-8 "$@"
 """
+# As in the image. Debian 13's own program stays beside it, for the tests of both.
+RENEW_PGBACKREST = """[ -x /usr/bin/pgbackrest ] && [ ! -e /opt/trixie/pgbackrest ] || exit 0
+UNPACK_IN=/opt/next container/renew-pgbackrest
+cp -a /opt/next/usr/lib/*/*.so.* /usr/local/lib/ && ldconfig || exit 0
+/opt/next/usr/bin/pgbackrest version || exit 0
+mkdir -p /opt/trixie
+dpkg-divert --local --rename --divert /opt/trixie/pgbackrest /usr/bin/pgbackrest
+ln -s /opt/next/usr/bin/pgbackrest /usr/bin/
+"""
 # The large packages of packages.txt that no test in this system needs.
 LEFT_OUT = ("chromium|clang|cppcheck|debhelper|debootstrap|docker|etcd|flake8|libclang|lintian|"
             "mkdocs|mypy|patroni|prometheus|qemu|shellcheck|slapd|spin|systemd")
@@ -75,7 +84,7 @@ def change(script: str) -> None:
 
 def prepare(group: str) -> None:
     """Installs that group of packages.txt, and builds what the tests on real servers run."""
-    change(f"tools/dev/install-packages {group}")
+    change(f"tools/dev/install-packages {group}\n{RENEW_PGBACKREST}")
     subprocess.run(command("python3", "-B", "tools/dev/builds.py", "build", "--for-servers"),
                    check=True)
 
