@@ -7,6 +7,7 @@
 
 #include "agent/postgres/wal/pg_wal.h"
 #include "base/memory.h"
+#include "base/text.h"
 
 #define SEGMENT_DIGITS 24
 #define SEGMENT_BYTES_USUAL (16U << 20)
@@ -109,6 +110,7 @@ read_backup(const json_t *stanza, const json_t *o, struct catalog_backup *b)
     b->stop_s = json_integer_value(get(o, "timestamp", "stop"));
     b->data_bytes = (uint64_t)json_integer_value(get(info, "size", NULL));
     b->stored_bytes = (uint64_t)json_integer_value(get(info, "repository", "delta"));
+    b->has_blocks = get(o, "annotation", CATALOG_BLOCKS) != NULL;
     b->has_bad_pages = json_is_true(get(o, "error", NULL));
     return b->segment_bytes != 0 && b->start_lsn <= b->stop_lsn && b->start_s > 0 &&
            b->stop_s > 0 && b->start_s < YEAR_3000_S && b->stop_s < YEAR_3000_S;
@@ -155,25 +157,85 @@ find_stanza(const json_t *all, const char *cluster, struct err *err)
     return NULL;
 }
 
+/* A system identifier may be beyond jansson's integers, so it becomes the text "system". The part
+ * that an interrupted trial has left is no cluster's. */
+static json_t *
+parse_info(const char *info)
+{
+    static const char KEY[] = "\"system-id\":";
+    static const char AS_TEXT[] = "\"system\": \"";
+    char *text = MUST(strdup(info));
+
+    for (char *at = text; (at = strstr(at, KEY)) != NULL;) {
+        const size_t n = strspn(at + strlen(KEY), "0123456789");
+
+        at = mempcpy(at, AS_TEXT, strlen(AS_TEXT));
+        memmove(at, at + 1, n);
+        at[n] = '"';
+    }
+    json_t *all = json_loads(text, 0, NULL);
+
+    free(text);
+    for (size_t i = json_array_size(all); i-- > 0;) {
+        if (text_begins(text_of(get(json_array_get(all, i), "name", NULL)), CATALOG_TRIAL)) {
+            (void)json_array_remove(all, i);
+        }
+    }
+    return all;
+}
+
+/* True if the stanza has one of the `systems`, or `is_own`. Its others are added to them then. */
+static bool
+join_systems(json_t *systems, const json_t *stanza, bool is_own)
+{
+    const json_t *db = json_object_get(stanza, "db");
+    bool is_related = is_own;
+
+    for (size_t i = 0; i < json_array_size(db); i++) {
+        is_related |=
+            get(systems, text_of(get(json_array_get(db, i), "system", NULL)), NULL) != NULL;
+    }
+    for (size_t i = 0; is_related && i < json_array_size(db); i++) {
+        (void)json_object_set_new(
+            systems, text_of(get(json_array_get(db, i), "system", NULL)), json_true());
+    }
+    return is_related;
+}
+
+size_t
+catalog_relatives(const char *info, const char *cluster, struct catalog_name **out)
+{
+    json_t *all = parse_info(info);
+    json_t *systems = json_object();
+    size_t n = 0;
+
+    *out = MUST(calloc(json_array_size(all) + 1, sizeof **out));
+    for (size_t i = 0; i < json_array_size(all);) {
+        const char *name = text_of(get(json_array_get(all, i), "name", NULL));
+        const bool is_own = strcmp(name, cluster) == 0;
+
+        if (join_systems(systems, json_array_get(all, i), is_own)) {
+            n += !is_own && copy_name(name, (*out)[n].text, CATALOG_NAME_MAX);
+            (void)json_array_remove(all, i);
+            i = 0;
+        } else {
+            i++;
+        }
+    }
+    json_decref(systems);
+    json_decref(all);
+    return n;
+}
+
 int
 catalog_read_backups(struct catalog *c, const char *info, const char *cluster, struct err *err)
 {
-    /* A system identifier may be beyond jansson's integers, and pgBackRest prints it as one. */
-    char *text = strdup(info);
-
-    REQUIRE(text != NULL && err != NULL, "there is memory, and a place for the reason");
-    for (char *at = text; (at = strstr(at, "\"system-id\":")) != NULL;) {
-        at += strlen("\"system-id\":");
-        const size_t n = strspn(at, "0123456789");
-
-        memset(at + (n > 0), ' ', n - (n > 0));
-    }
-    json_t *all = json_loads(text, 0, NULL);
+    REQUIRE(err != NULL, "there is a place for the reason");
+    json_t *all = parse_info(info);
     const json_t *stanza = json_is_array(all) ? find_stanza(all, cluster, err) : NULL;
     const json_t *backups = json_object_get(stanza, "backup");
     int rc = stanza != NULL ? HA_OK : json_is_array(all) ? err->code : HA_ECORRUPT;
 
-    free(text);
     c->backups = MUST(calloc(json_array_size(backups) + 1, sizeof *c->backups));
     if (rc == HA_OK &&
         !copy_name(text_of(get(stanza, "name", NULL)), c->cluster, CATALOG_NAME_MAX)) {
@@ -315,6 +377,25 @@ timeline_at(const struct catalog *c, uint64_t segment_lsn)
         }
     }
     return 0;
+}
+
+const struct catalog_segment *
+catalog_last_segment(const struct catalog *c, uint32_t timeline)
+{
+    for (size_t i = c->n_segments; i-- > 0;) {
+        if (c->segments[i].timeline == timeline) {
+            return &c->segments[i];
+        }
+    }
+    return NULL;
+}
+
+void
+catalog_name_before(const struct catalog *c, uint64_t end_lsn, char out[CATALOG_NAME_MAX])
+{
+    const uint64_t lsn = end_lsn - c->segment_bytes;
+
+    catalog_segment_name(c, timeline_at(c, lsn), lsn, out);
 }
 
 bool

@@ -17,6 +17,12 @@
 
 #define CATALOG_NAME_MAX 48
 #define CATALOG_TIMELINES_MAX 4096
+#define CATALOG_TRIAL "hawser-trial-"  /* begins the name of a stanza of trial.h */
+#define CATALOG_BLOCKS "hawser-blocks" /* the annotation of a backup with block increments */
+
+struct catalog_name {
+    char text[CATALOG_NAME_MAX];
+};
 
 struct catalog_backup {
     char label[CATALOG_NAME_MAX];
@@ -32,6 +38,7 @@ struct catalog_backup {
     uint64_t data_bytes;
     uint64_t stored_bytes; /* what this backup has added to the repository */
     bool has_bad_pages;
+    bool has_blocks;
 };
 
 struct catalog_segment {
@@ -81,6 +88,10 @@ struct catalog_walk {
 int catalog_read_backups(struct catalog *c, const char *info, const char *cluster, struct err *err)
     HA_MUST_CHECK;
 
+/* The other clusters of the same descent: a restore keeps the system identifier, and a cluster
+ * that was upgraded has two. Returns their number; `out` is to be freed. */
+size_t catalog_relatives(const char *info, const char *cluster, struct catalog_name **out);
+
 /* Takes the paths of the archive that `of` belongs to, one a line. */
 void catalog_read_segments(struct catalog *c, const struct catalog_backup *of, const char *paths);
 
@@ -110,6 +121,12 @@ void catalog_segment_name(const struct catalog *c,
                           uint32_t timeline,
                           uint64_t lsn,
                           char out[CATALOG_NAME_MAX]);
+
+/* The name of the history's segment that ends at that position. */
+void catalog_name_before(const struct catalog *c, uint64_t end_lsn, char out[CATALOG_NAME_MAX]);
+
+/* NULL if the timeline has none. */
+const struct catalog_segment *catalog_last_segment(const struct catalog *c, uint32_t timeline);
 
 void catalog_free(struct catalog *c);
 

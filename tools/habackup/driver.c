@@ -10,6 +10,7 @@
 
 #include "agent/postgres/wal/pg_wal.h"
 #include "base/path.h"
+#include "base/try.h"
 #include "tools/habackup/key.h"
 #include "tools/habackup/option.h"
 #include "tools/habackup/process.h"
@@ -21,6 +22,7 @@
 #define SEGMENT_DIRECTORY_DIGITS 16
 #define NOT_IN_ARCHIVE 1
 #define RESTORE_PROCESSES_MAX 8
+#define FETCH_PROCESSES 4 /* a storage box allows ten connections */
 #define ENDS_RECOVERY 200 /* PostgreSQL takes a status up to 125 for "there is no such file" */
 
 int
@@ -54,6 +56,23 @@ driver_open(const struct task *task, struct err *err)
     return HA_OK;
 }
 
+bool
+driver_is_at_least(unsigned minor)
+{
+    const char *const argv[] = {"pgbackrest", "version", NULL};
+    char *text = NULL;
+    char *dot = NULL;
+
+    if (process_run(argv, &text, NULL) != HA_OK) {
+        return false;
+    }
+    const unsigned long major = strtoul(text + strcspn(text, "0123456789"), &dot, 10);
+    const bool is_so = major > 2 || (*dot == '.' && strtoul(dot + 1, NULL, 10) >= minor);
+
+    free(text);
+    return is_so;
+}
+
 /* ---- for PostgreSQL, which runs its commands in the data directory ---- */
 
 static void
@@ -70,7 +89,7 @@ driver_archive_push(const struct task *task, struct err *err)
     const char *const argv[] = {TOOL, "archive-push", task->arguments[0], NULL};
 
     set_own_directory();
-    return process_become(argv, err);
+    return process_run(argv, NULL, err);
 }
 
 int
@@ -83,7 +102,7 @@ driver_archive_get(const struct task *task, struct err *err)
 }
 
 static int
-fetch_archived(const struct task *task)
+fetch_once(const struct task *task)
 {
     const char *const argv[] = {TOOL, "archive-get", task->arguments[0], task->arguments[1], NULL};
     struct process p = {0};
@@ -94,6 +113,30 @@ fetch_archived(const struct task *task)
         return 0;
     }
     return p.status == NOT_IN_ARCHIVE ? NOT_IN_ARCHIVE : ENDS_RECOVERY;
+}
+
+/* Fetching ahead has a time limit and needs several connections, so its failure is not final. */
+static int
+fetch_archived(const struct task *task)
+{
+    option_set("PROCESS_MAX", "%d", FETCH_PROCESSES);
+    const int status = fetch_once(task);
+
+    if (status != ENDS_RECOVERY || strcmp(option_get("ARCHIVE_ASYNC"), "y") != 0) {
+        return status;
+    }
+    option_set("ARCHIVE_ASYNC", "n");
+    option_set("SPOOL_PATH", "%s", "");
+    return fetch_once(task);
+}
+
+void
+driver_fetch_ahead(uint64_t bytes)
+{
+    option_set("ARCHIVE_ASYNC", bytes != 0 ? "y" : "n");
+    if (bytes != 0) {
+        option_set("ARCHIVE_GET_QUEUE_MAX", "%llu", (unsigned long long)bytes);
+    }
 }
 
 /* A member keeps all WAL that is not archived. A segment that has lost its name meanwhile may be
@@ -213,7 +256,7 @@ set_primary(const struct task *task, struct err *err)
 }
 
 int
-driver_backup(const struct task *task, const char *type, struct err *err)
+driver_backup(const struct task *task, const char *type, bool has_blocks, struct err *err)
 {
     /* What the agent keeps in a PGDATA that is a mount point (agent/postgres/datadir/pg_side.h). */
     const char *const argv[] = {TOOL,
@@ -223,6 +266,7 @@ driver_backup(const struct task *task, const char *type, struct err *err)
                                 "--exclude=.hawser.old",
                                 "--exclude=.hawser.upgrade",
                                 "--exclude=.hawser.before-upgrade",
+                                has_blocks ? "--annotation=" CATALOG_BLOCKS "=y" : NULL,
                                 NULL};
 
     option_set("TYPE", "%s", type);
@@ -241,6 +285,37 @@ driver_backup(const struct task *task, const char *type, struct err *err)
     option_set("PG2_HOST", "%s", "");
     option_set("PG2_PATH", "%s", "");
     return rc;
+}
+
+/* `expire` writes before it removes anything, which fails in a full repository. A backup first
+ * removes what the last one has left. This one finds no file to copy then, and ends with an error
+ * before it has written anything. */
+void
+driver_remove_remains(const struct task *task)
+{
+    char data[TASK_PATH_MAX];
+    char from[TASK_PATH_MAX];
+    char to[2 * TASK_PATH_MAX];
+    const char *const copy[] = {"install", "-D", "-m", "600", from, to, NULL};
+    const char *const argv[] = {TOOL,
+                                "backup",
+                                "--no-online",
+                                "--no-resume",
+                                "--no-expire-auto",
+                                "--type=incr",
+                                "--exclude=global",
+                                "--log-level-stderr=off",
+                                "--pg1-path",
+                                data,
+                                NULL};
+
+    (void)PATH_FORMAT(data, "%s/no-data", task->run_dir);
+    (void)PATH_FORMAT(from, "%s/global/pg_control", task->pgdata);
+    (void)PATH_FORMAT(to, "%s/global/pg_control", data);
+    option_set("BACKUP_STANDBY", "%s", "");
+    if (process_run(copy, NULL, NULL) == HA_OK) {
+        (void)!process_run(argv, NULL, NULL);
+    }
 }
 
 int
@@ -296,39 +371,55 @@ driver_list(const struct task *task, struct catalog *out, struct err *err)
 }
 
 int
-driver_list_archive(struct catalog *c,
-                    const struct catalog_backup *of,
-                    uint32_t timeline,
-                    struct err *err)
+driver_list_all(const struct catalog *own, char **out, struct err *err)
+{
+    const char *const argv[] = {TOOL, "info", "--output=json", NULL};
+
+    option_set("STANZA", "%s", "");
+    const int rc = process_run(argv, out, err);
+
+    option_set("STANZA", "%s", own->cluster);
+    return rc;
+}
+
+int
+driver_list_files(const char *path, char **out, struct err *err)
+{
+    const char *const argv[] = {TOOL, "repo-ls", "--sort=asc", path, NULL};
+
+    return process_run(argv, out, err);
+}
+
+int
+driver_read(const char *path, char **out, struct err *err)
+{
+    const char *const argv[] = {TOOL, "repo-get", path, NULL};
+
+    return process_run(argv, out, err);
+}
+
+int
+driver_download(const char *path, const char *into, struct err *err)
+{
+    const char *const argv[] = {TOOL, "repo-get", path, NULL};
+
+    return process_run_into(argv, into, err);
+}
+
+int
+driver_list_databases(const struct catalog *c,
+                      const struct catalog_backup *of,
+                      struct databases *out,
+                      struct err *err)
 {
     char path[4 * CATALOG_NAME_MAX];
-    char name[PG_HISTORY_NAME_MAX];
-    const char *const list[] = {TOOL, "repo-ls", "--recurse", path, NULL};
-    const char *const get[] = {TOOL, "repo-get", path, NULL};
-    char *paths = NULL;
-    char *history = NULL;
+    const char *const argv[] = {TOOL, "repo-get", path, NULL};
 
-    (void)snprintf(path, sizeof path, "archive/%s/%s", c->cluster, of->archive);
-    int rc = process_run(list, &paths, err);
-
-    if (rc != HA_OK) {
-        return rc;
-    }
-    catalog_read_segments(c, of, paths);
-    timeline = timeline != 0 ? timeline : c->newest_timeline;
-    pg_history_name(timeline, name);
-    (void)snprintf(path, sizeof path, "archive/%s/%s/%s", c->cluster, of->archive, name);
-    if (strstr(paths, name) != NULL) {
-        rc = process_run(get, &history, err);
-    } else if (timeline != of->timeline && timeline != 1) {
-        rc = err_set(err, HA_ENOTFOUND, "the archive lacks %s", name);
-    }
-    if (rc == HA_OK) {
-        rc = catalog_read_history(c, timeline, history == NULL ? "" : history, err);
-    }
-    free(paths);
-    free(history);
-    return rc;
+    (void)snprintf(path, sizeof path, "backup/%s/%s/backup.manifest", c->cluster, of->label);
+    databases_free(out);
+    TRY(process_follow(argv, NULL, databases_take_line, out, err));
+    databases_sort(out);
+    return HA_OK;
 }
 
 int
@@ -407,6 +498,7 @@ int
 driver_restore(const char *label,
                const char *into,
                const char *tablespaces,
+               const struct databases *databases,
                const struct confine *confine,
                struct err *err)
 {
@@ -420,6 +512,11 @@ driver_restore(const char *label,
     for (size_t i = 0; i < HA_COUNT_OF(UNSAFE); i++) {
         option_set(UNSAFE[i], "%s", "");
     }
+    char *left_out = databases_join(databases, true, ":");
+
+    REQUIRE(left_out[0] == '\0' || setenv("PGBACKREST_DB_EXCLUDE", left_out, 1) == 0,
+            "there is memory");
+    free(left_out);
     /* A drill is nice to the server beside it. A new cluster or standby has the node to itself. */
     if (getpriority(PRIO_PROCESS, 0) <= 0) {
         driver_use_all_processors();

@@ -9,19 +9,27 @@
 
 #include "tools/habackup/catalog.h"
 #include "tools/habackup/confine.h"
+#include "tools/habackup/databases.h"
 #include "tools/habackup/task.h"
 
 /* Before any other function here. */
 int driver_open(const struct task *task, struct err *err) HA_MUST_CHECK;
 
-/* These replace the program, and return only with an error. */
+/* Whether pgBackRest has the version 2.`minor` or a later one. */
+bool driver_is_at_least(unsigned minor);
+
 int driver_archive_push(const struct task *task, struct err *err) HA_MUST_CHECK;
+
+/* These replace the program, and return only with an error. */
 int driver_archive_get(const struct task *task, struct err *err) HA_MUST_CHECK;
 int driver_serve(const struct task *task, struct err *err) HA_MUST_CHECK;
 
 /* archive-get for a recovery that must not take an error for the end of the archive. With
  * task->pgdata, what the archive lacks comes from that server. Returns the exit status. */
 int driver_fetch(const struct task *task);
+
+/* So much WAL is fetched ahead for the servers that start from now on. */
+void driver_fetch_ahead(uint64_t bytes);
 
 /* Makes the cluster's place in the repository, or adapts it to a new major version. */
 int driver_prepare(const struct task *task, struct err *err) HA_MUST_CHECK;
@@ -33,10 +41,15 @@ int driver_push_history(const struct task *task, struct err *err) HA_MUST_CHECK;
 bool driver_has(const struct task *task, const char *name);
 int driver_push(const char *path, struct err *err) HA_MUST_CHECK;
 
-/* `type` is full or incr. */
-int driver_backup(const struct task *task, const char *type, struct err *err) HA_MUST_CHECK;
+/* `type` is full or incr. `has_blocks` is noted with the backup. */
+int driver_backup(const struct task *task, const char *type, bool has_blocks, struct err *err)
+    HA_MUST_CHECK;
 
-/* After a backup: removes what the retention does not keep. */
+/* Removes the files of a backup that has not ended, if the repository can be reached. No other
+ * member may be making one. */
+void driver_remove_remains(const struct task *task);
+
+/* Removes what the retention does not keep. */
 int driver_expire(struct err *err) HA_MUST_CHECK;
 
 /* Reads every file, and compares its checksum. */
@@ -45,11 +58,20 @@ int driver_verify(struct err *err) HA_MUST_CHECK;
 /* The backups. All later calls are about the cluster that it has found. */
 int driver_list(const struct task *task, struct catalog *out, struct err *err) HA_MUST_CHECK;
 
-/* The archive of that backup, and the history of `timeline`; 0 = of the newest that has WAL. */
-int driver_list_archive(struct catalog *c,
-                        const struct catalog_backup *of,
-                        uint32_t timeline,
-                        struct err *err) HA_MUST_CHECK;
+/* pgBackRest's `info` of all clusters in the repository, to be freed. */
+int driver_list_all(const struct catalog *own, char **out, struct err *err) HA_MUST_CHECK;
+
+int driver_list_databases(const struct catalog *c,
+                          const struct catalog_backup *of,
+                          struct databases *out,
+                          struct err *err) HA_MUST_CHECK;
+
+/* The sorted names in a directory of the repository, one a line; to be freed. */
+int driver_list_files(const char *path, char **out, struct err *err) HA_MUST_CHECK;
+
+/* A file of the repository, decrypted: as a text that is to be freed, or into a local file. */
+int driver_read(const char *path, char **out, struct err *err) HA_MUST_CHECK;
+int driver_download(const char *path, const char *into, struct err *err) HA_MUST_CHECK;
 
 /* When a segment or a history file of that archive was stored; 0 = it is not there. */
 int driver_archived_at(const struct catalog *c, const char *name, int64_t *out_s, struct err *err)
@@ -65,6 +87,7 @@ void driver_use_all_processors(void);
 int driver_restore(const char *label,
                    const char *into,
                    const char *tablespaces,
+                   const struct databases *databases,
                    const struct confine *confine,
                    struct err *err) HA_MUST_CHECK;
 

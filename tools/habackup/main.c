@@ -9,10 +9,13 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 
-#include "agent/postgres/wal/pg_wal.h"
 #include "base/lsn.h"
 #include "base/system/timestamp.h"
+#include "base/try.h"
+#include "tools/habackup/backup.h"
+#include "tools/habackup/check.h"
 #include "tools/habackup/diverged.h"
+#include "tools/habackup/drill.h"
 #include "tools/habackup/driver.h"
 #include "tools/habackup/keep.h"
 #include "tools/habackup/recovery.h"
@@ -22,141 +25,22 @@
 
 #define NICENESS 10 /* clients come first */
 #define EXIT_USAGE 2
-#define EXIT_SUSPECT 3 /* the backup was made, and is no proof of good data */
 
 static struct catalog catalog;
 
-/* NULL with `err`. */
-static const struct catalog_backup *
-read_newest(const struct task *task, struct err *err)
-{
-    const uint32_t timeline = (uint32_t)strtoul(task->timeline, NULL, 10);
-
-    catalog_free(&catalog);
-    if (driver_list(task, &catalog, err) != HA_OK) {
-        return NULL;
-    }
-    if (catalog.n_backups > 0 &&
-        driver_list_archive(&catalog, &catalog.backups[catalog.n_backups - 1], timeline, err) !=
-            HA_OK) {
-        return NULL;
-    }
-    const struct catalog_backup *newest = catalog_choose(&catalog, CATALOG_LATEST);
-
-    if (newest == NULL) {
-        (void)err_set(err, HA_ENOTFOUND, "no backup leads to the present timeline");
-        return NULL;
-    }
-    if (newest->has_bad_pages) {
-        (void)err_set(err, HA_ECORRUPT, "%s has pages with wrong checksums", newest->label);
-        return NULL;
-    }
-    return newest;
-}
-
-static int
-back_up_into_one(const struct task *task, struct err *said)
-{
-    const char *type = task->arguments[0];
-    const bool is_first = strcmp(type, "init") == 0;
-    struct err contradiction = {0};
-    const bool may_expire = repository_set_retention(task->keep, &contradiction) == HA_OK;
-
-    if (driver_backup(task, is_first ? "full" : type, said) != HA_OK) {
-        return said->code;
-    }
-    const struct catalog_backup *b = read_newest(task, said);
-
-    if (b != NULL && !may_expire) {
-        *said = contradiction;
-        return EXIT_SUSPECT;
-    }
-    /* A damaged backup must not take the place of a good one. */
-    if (b == NULL || driver_expire(said) != HA_OK) {
-        return EXIT_SUSPECT;
-    }
-    const struct catalog_backup *before = catalog_choose(
-        &catalog, (struct catalog_target){.before_s = INT64_MAX, .lsn = b->start_lsn});
-    /* A first backup continues nothing: the cluster may have followed another site meanwhile. */
-    const struct catalog_walk walk =
-        catalog_walk(&catalog, before != NULL && !is_first ? before : b, 0);
-
-    if (walk.has_hole) {
-        (void)err_set(said,
-                      HA_OK,
-                      "%s is good, but %s it the archive lacks %s",
-                      b->label,
-                      walk.end_lsn < b->stop_lsn ? "before" : "after",
-                      walk.missing);
-        return EXIT_SUSPECT;
-    }
-    return err_set(said,
-                   HA_OK,
-                   "%s (%s), %llu MB of data, %llu MB stored",
-                   b->label,
-                   b->type,
-                   (unsigned long long)(b->data_bytes >> 20),
-                   (unsigned long long)(b->stored_bytes >> 20));
-}
-
-static int
-back_up(const struct task *task, struct err *said)
-{
-    if ((strcmp(task->arguments[0], "init") == 0 && driver_prepare(task, said) != HA_OK) ||
-        driver_push_history(task, said) != HA_OK) {
-        return said->code;
-    }
-    return repository_each(task, back_up_into_one, said);
-}
-
-/* A hole that a later backup has passed is history: it is named, and is no failure any more. */
-static int
-verify_one(const struct task *task, struct err *said)
-{
-    char older[2 * CATALOG_NAME_MAX] = "";
-    char since[TIMESTAMP_MAX];
-    uint64_t until_lsn = 0;
-    const struct catalog_backup *newest = read_newest(task, said);
-
-    if (newest == NULL) {
-        return said->code;
-    }
-    (void)pg_lsn_parse(task->lsn, &until_lsn);
-    for (const struct catalog_backup *b = catalog.backups; b <= newest; b++) {
-        if (!catalog_is_ancestor(&catalog, b)) {
-            continue;
-        }
-        const struct catalog_walk walk = catalog_walk(&catalog, b, until_lsn);
-
-        if (walk.has_hole) {
-            (void)snprintf(older, sizeof older, "; before that the archive lacks %s", walk.missing);
-        }
-        if (walk.has_hole && b == newest) {
-            return err_set(said, HA_ENOTFOUND, "the archive lacks %s", walk.missing);
-        }
-        if (!walk.has_hole) {
-            timestamp_format(b->stop_s + 1, since);
-            return driver_verify(said) != HA_OK
-                       ? said->code
-                       : err_set(said,
-                                 HA_OK,
-                                 "all checksums match; no hole in %llu segments from timeline %u "
-                                 "to %u, since %s%s",
-                                 (unsigned long long)walk.n_segments,
-                                 (unsigned)b->timeline,
-                                 (unsigned)catalog.history[0].timeline,
-                                 since,
-                                 older);
-        }
-    }
-    return err_set(said, HA_ENOTFOUND, "there is no backup");
-}
-
+/* A full repository takes no history file. The check says whether one is missing. */
 static int
 verify(const struct task *task, struct err *said)
 {
-    return driver_push_history(task, said) == HA_OK ? repository_each(task, verify_one, said)
-                                                    : said->code;
+    (void)!driver_push_history(task, said);
+    return repository_each(task, backup_verify, said);
+}
+
+static int
+push(const struct task *task, struct err *said)
+{
+    TRY(backup_push(task, said));
+    exit(0); /* without a line in the server's log */
 }
 
 /* One line of JSON for each backup. */
@@ -201,18 +85,15 @@ list(const struct task *task, struct err *said)
 static int
 drill(const struct task *task, struct err *said)
 {
-    return repository_each(task, restore_drill, said);
+    return repository_each(task, drill_run, said);
 }
 
 static int
 drill_if_room(const struct task *task, struct err *said)
 {
-    struct task unasked = *task;
+    const int rc = drill(task, said);
 
-    unasked.is_unasked = true;
-    const int rc = drill(&unasked, said);
-
-    return rc == HA_ENOSPC ? EXIT_SUSPECT : rc;
+    return rc == HA_ENOSPC ? BACKUP_SUSPECT : rc;
 }
 
 static int
@@ -236,17 +117,18 @@ static const struct verb {
     int (*run)(const struct task *task, struct err *said);
     bool needs_repository;
 } VERBS[] = {
-    {"archive-push", 1, false, driver_archive_push, true},
+    {"archive-push", 1, false, push, true},
     {"archive-get", 2, false, driver_archive_get, true},
     {"fetch", 2, false, fetch, true},
     {"serve", 0, true, driver_serve, true},
-    {"backup", 1, true, back_up, true},
+    {"backup", 1, true, backup_make, true},
     {"verify", 0, true, verify, true},
     {"drill", 0, true, drill, true},
     {"drill-if-room", 0, true, drill_if_room, true},
     {"open", 1, true, restore_open, true},
     {"clean", 0, true, clean, false},
     {"list", 0, false, list, true},
+    {"check", 0, false, check_target, true},
     {"restore", 0, false, restore_primary, true},
     {"clone", 0, false, restore_standby, true},
     {"diverged-archive", 0, true, diverged_archive, true},
@@ -273,7 +155,9 @@ parse(int argc, char **argv, struct task *t)
         {"conninfo", &t->conninfo}, {"primary", &t->primary}, {"listen", &t->listen},
         {"primary-pgdata", &t->primary_pgdata}, {"primary-run-dir", &t->primary_run_dir},
         {"tls-port", &t->tls_port}, {"cases", &t->cases}, {"sysid", &t->sysid},
-        {"history", &t->history}, {"limit", &t->limit},
+        {"history", &t->history}, {"limit", &t->limit}, {"only", &t->only},
+        {"spare", &t->spare}, {"chosen", &t->chosen}, {"since", &t->since},
+        {"doubted", &t->doubted}, {"dropped", &t->dropped},
     };
     /* clang-format on */
     struct option options[HA_COUNT_OF(rows) + 1] = {{0}};

@@ -16,6 +16,8 @@
 
 #define PASSED_ON_MAX 8192
 
+static enum cause last_cause;
+
 int
 process_become(const char *const argv[], struct err *err)
 {
@@ -165,10 +167,24 @@ process_finish(struct process *p, char **out, struct err *err)
     (void)close(p->errors);
     (void)close(p->out);
     pass_on(errors);
+    last_cause = p->status != 0 ? cause_of(line) : CAUSE_UNKNOWN;
     if (p->status != 0 && line[0] == '\0') {
         rc = err_set(err, HA_EFAILED, "%s ended with %d", p->name, p->status);
     } else if (p->status != 0) {
-        rc = err_set(err, HA_EFAILED, "%s: %.*s", p->name, (int)strcspn(line, "\n"), line);
+        const size_t len = strcspn(line, "\n");
+        /* pgBackRest has the reason of each repository below a heading. */
+        const bool is_heading = len > 0 && line[len - 1] == ':';
+        const char *more = is_heading ? line + len + strspn(line + len, "\n ") : "";
+
+        rc = err_set(err,
+                     HA_EFAILED,
+                     "%s: %.*s%s%.*s",
+                     p->name,
+                     (int)len,
+                     line,
+                     is_heading ? " " : "",
+                     (int)strcspn(more, "\n"),
+                     more);
     }
     free(errors);
     if (rc == HA_OK && out != NULL) {
@@ -179,6 +195,12 @@ process_finish(struct process *p, char **out, struct err *err)
     return rc;
 }
 
+enum cause
+process_last_cause(void)
+{
+    return last_cause;
+}
+
 int
 process_run(const char *const argv[], char **out, struct err *err)
 {
@@ -186,6 +208,18 @@ process_run(const char *const argv[], char **out, struct err *err)
     const int rc = process_start(&p, argv, NULL, err);
 
     return rc == HA_OK ? process_finish(&p, out, err) : rc;
+}
+
+int
+process_run_into(const char *const argv[], const char *path, struct err *err)
+{
+    struct process p;
+    const int rc =
+        start(&p, argv, NULL, open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600), err);
+
+    (void)close(p.out);
+    p.out = memfd_create("out", MFD_CLOEXEC);
+    return rc == HA_OK ? process_finish(&p, NULL, err) : rc;
 }
 
 /* Returns when the program has closed its standard output, which is then an empty file. */

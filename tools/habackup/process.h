@@ -12,6 +12,7 @@
 #include <sys/types.h>
 
 #include "base/err.h"
+#include "tools/habackup/cause.h"
 #include "tools/habackup/confine.h"
 
 struct process {
@@ -42,8 +43,14 @@ char *process_log(const struct process *p);
  * that explains it best. `out` may be NULL; else it gets the standard output, to be freed. */
 int process_finish(struct process *p, char **out, struct err *err) HA_MUST_CHECK;
 
+/* Of the program that was finished last, from all lines of its error. */
+enum cause process_last_cause(void);
+
 /* Both at once. */
 int process_run(const char *const argv[], char **out, struct err *err) HA_MUST_CHECK;
+
+/* The same with the standard output in a file. */
+int process_run_into(const char *const argv[], const char *path, struct err *err) HA_MUST_CHECK;
 
 /* As process_run(), but hands over each line of the standard output as it comes. */
 int process_follow(const char *const argv[],

@@ -11,6 +11,7 @@
 
 #define LOOKS_IN_IDLE_TIME 20
 #define LOOK_AT_LEAST_MS 10000
+#define NOTICE_END_MS 50 /* a copy that gives way must free its room at once */
 
 /* The answer changes while there is a session, and after one that came and went between two looks.
  * The looks themselves count in template1. */
@@ -49,10 +50,11 @@ wait_until_idle(struct recovery *r, int64_t idle_ms)
         char *use = NULL;
         struct err err = {0};
 
-        (void)usleep(1000 *
-                     (useconds_t)(pause_ms < LOOK_AT_LEAST_MS ? pause_ms : LOOK_AT_LEAST_MS));
-        if (process_has_ended(&r->server)) {
-            return false;
+        for (int64_t ms = 0; ms < pause_ms && ms < LOOK_AT_LEAST_MS; ms += NOTICE_END_MS) {
+            (void)usleep(1000 * NOTICE_END_MS);
+            if (process_has_ended(&r->server)) {
+                return false;
+            }
         }
         if (recovery_ask(r, "template1", USE_SQL, &use, &err) == HA_OK && strcmp(use, last) != 0) {
             (void)snprintf(last, sizeof last, "%s", use);

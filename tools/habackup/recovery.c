@@ -13,11 +13,12 @@
 #include "base/path.h"
 #include "base/system/small_file.h"
 #include "tools/habackup/driver.h"
+#include "tools/habackup/orphans.h"
 #include "tools/habackup/session.h"
 #include "tools/habackup/tablespace.h"
 
 #define LOOK_EVERY_US 20000
-#define SETTINGS_MAX 60
+#define SETTINGS_MAX 64
 #define SPOOL "pgsql_tmp.spool" /* in the data; no backup takes such a name along */
 #define COMPLAINTS_MAX 8192     /* a standby that cannot stream says so again and again */
 #define OPEN_DIRS_MAX 16
@@ -126,6 +127,7 @@ recovery_open(struct recovery *r, struct err *err)
     }
     (void)PATH_FORMAT(spool, "%s/" SPOOL, r->data);
     driver_work_in(r->scratch, spool);
+    orphans_adopt();
     return HA_OK;
 }
 
@@ -203,10 +205,15 @@ add_sizes(struct recovery *r, struct command_line *line, struct err *err)
         add(line, "--%s=%lu", OF_HOT_STANDBY[i][1], number_in(text, OF_HOT_STANDBY[i][0]) + SPARE);
     }
     const unsigned long mb = number_in(text, SEGMENT_SIZE) >> 20;
+    const unsigned long wal_mb = r->is_disposable ? 80 : 1024;
 
     /* No server starts that has less than two segments for either. */
     add(line, "--min_wal_size=%luMB", 2 * mb < 80 ? 80 : 2 * mb);
-    add(line, "--max_wal_size=%luMB", 4 * mb < 1024 ? 1024 : 4 * mb);
+    add(line, "--max_wal_size=%luMB", 4 * mb < wal_mb ? wal_mb : 4 * mb);
+    if (r->is_disposable) { /* replayed WAL goes at once */
+        add(line, "--checkpoint_completion_target=0");
+        add(line, "--wal_keep_size=0");
+    }
     free(text);
     return HA_OK;
 }
@@ -338,6 +345,7 @@ replay(struct recovery *r, char location[TASK_PATH_MAX], struct err *err)
         if (is_standby && process_complaints(&r->server) > COMPLAINTS_MAX) {
             (void)kill(r->server.pid, SIGKILL);
         }
+        orphans_reap(r->server.pid);
         (void)usleep(LOOK_EVERY_US);
     }
     char *log = process_log(&r->server);
@@ -383,6 +391,7 @@ remove_spool(const struct recovery *r)
     char spool[2 * TASK_PATH_MAX];
 
     (void)PATH_FORMAT(spool, "%s/" SPOOL, r->data);
+    orphans_end(r->server.pid);
     recovery_empty(spool);
     (void)rmdir(spool);
 }
@@ -448,8 +457,10 @@ recovery_ask(
     const struct recovery *r, const char *database, const char *sql, char **out, struct err *err)
 {
     char program[TASK_PATH_MAX];
-    const char *const argv[] = {program, "-XAtqw", "-d", database, "-c", sql, NULL};
+    const char *const argv[] = {program, "-XAtqw", "-c", sql, NULL};
 
+    /* As an argument, a name could be taken for a connection string. */
+    REQUIRE(setenv("PGDATABASE", database, 1) == 0, "there is memory");
     set_login(r);
     (void)PATH_FORMAT(program, "%s/psql", r->task->bin_dir);
     const int rc = process_run(argv, out, err);

@@ -6,7 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/memory.h"
+#include "base/names.h"
 #include "base/sftp.h"
+#include "base/text.h"
 #include "tools/habackup/option.h"
 
 #define S3 "s3://"
@@ -155,6 +158,33 @@ repository_number(void)
     return chosen;
 }
 
+const char *
+repository_option(const char *option)
+{
+    return get(chosen, option);
+}
+
+bool
+repository_is_remote(void)
+{
+    return names_contain("azure gcs s3 sftp", get(chosen, "TYPE"));
+}
+
+void
+repository_forget_further(void)
+{
+    static const char PREFIX[] = "PGBACKREST_REPO";
+
+    for (size_t i = 0; environ[i] != NULL;) {
+        char *name = MUST(strndup(environ[i], strcspn(environ[i], "=")));
+        const bool is_further =
+            text_begins(name, PREFIX) && strtoul(name + strlen(PREFIX), NULL, 10) > 1;
+
+        i = is_further && getenv(name) != NULL && unsetenv(name) == 0 ? 0 : i + 1;
+        free(name);
+    }
+}
+
 int
 repository_each(const struct task *task, repository_job job, struct err *said)
 {
@@ -171,8 +201,8 @@ repository_each(const struct task *task, repository_job job, struct err *said)
         choose(n);
         const int own = job(task, &further);
 
-        /* The text may be cut, so a failure comes first. */
-        if (rc == HA_OK && own != HA_OK) {
+        /* The text may be cut, so a failure comes first. A drill's lack of room hides none. */
+        if (own != HA_OK && (rc == HA_OK || (rc == HA_ENOSPC && own != rc))) {
             (void)err_set(said, further.code, "repository %u: %s", n, further.text);
             rc = own;
         } else {

@@ -24,6 +24,15 @@ void repository_choose_given(void);
 /* The number of the one that is chosen. */
 unsigned repository_number(void);
 
+/* An option of the chosen one, such as "TYPE"; "" = not set. */
+const char *repository_option(const char *option);
+
+/* False for a directory of this machine. */
+bool repository_is_remote(void);
+
+/* From now on pgBackRest knows only the first one. */
+void repository_forget_further(void);
+
 /* Runs the job in each, even after a failure. Returns the first result that is not HA_OK. */
 int repository_each(const struct task *task, repository_job job, struct err *said) HA_MUST_CHECK;
 

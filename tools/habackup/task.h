@@ -28,7 +28,14 @@ struct task {
     const char *target;   /* latest, a time or an LSN */
     const char *conninfo; /* clone: the server that has the newest WAL */
     const char *sql;      /* drill */
-    bool is_unasked;      /* drill: of the default schedule */
+    const char *only;     /* open: the one database */
+    const char *spare;    /* drill, open: bytes that stay free for the live server */
+    const char *chosen;   /* check: not "" if a person has named the cluster */
+
+    /* What the cluster knows of its backups. */
+    const char *since;   /* Unix seconds from which the archive had no hole; 0 = not known */
+    const char *doubted; /* not "" while the last check or drill has failed */
+    const char *dropped; /* not "" if the operator has given up WAL since the last backup */
 
     /* A backup by a standby: the primary's side. */
     const char *primary;

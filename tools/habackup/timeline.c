@@ -22,21 +22,10 @@ next_below(const struct catalog *c, uint32_t limit)
     return found;
 }
 
-static const struct catalog_segment *
-last_segment(const struct catalog *c, uint32_t timeline)
-{
-    for (size_t i = c->n_segments; i-- > 0;) {
-        if (c->segments[i].timeline == timeline) {
-            return &c->segments[i];
-        }
-    }
-    return NULL;
-}
-
 static bool
 is_left_behind(const struct catalog *c, uint32_t timeline)
 {
-    const struct catalog_segment *last = last_segment(c, timeline);
+    const struct catalog_segment *last = catalog_last_segment(c, timeline);
 
     return last != NULL && !catalog_is_in_history(c, last);
 }
@@ -56,7 +45,7 @@ lowest_left_behind(const struct catalog *c)
 static int
 ended_at(const struct catalog *c, uint32_t timeline, int64_t *out_s, struct err *err)
 {
-    const struct catalog_segment *last = last_segment(c, timeline);
+    const struct catalog_segment *last = catalog_last_segment(c, timeline);
     char name[CATALOG_NAME_MAX];
 
     catalog_segment_name(c, timeline, last == NULL ? 0 : last->lsn, name);
@@ -154,7 +143,7 @@ timeline_check(const struct catalog *c, uint32_t timeline, struct err *err)
     char choices[CHOICES_MAX * 12] = "";
     uint32_t at = UINT32_MAX;
 
-    if (last_segment(c, timeline) != NULL) {
+    if (catalog_last_segment(c, timeline) != NULL) {
         return HA_OK;
     }
     for (int n = 0; n < CHOICES_MAX && (at = next_below(c, at)) != 0; n++) {

@@ -16,15 +16,7 @@
 #include "agent/postgres/common/pg_operation.h"
 #include "agent/postgres/common/pg_parts.h"
 #include "agent/postgres/common/pg_report.h"
-
-/* Returns the code of a call that fails. */
-#define TRY(call)                                                                                  \
-    do {                                                                                           \
-        const int try_rc = (call);                                                                 \
-        if (try_rc != HA_OK) {                                                                     \
-            return try_rc;                                                                         \
-        }                                                                                          \
-    } while (0)
+#include "base/try.h"
 
 struct pg_child;
 

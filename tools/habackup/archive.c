@@ -1,0 +1,182 @@
+#include "tools/habackup/archive.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/postgres/wal/pg_wal.h"
+#include "base/memory.h"
+#include "base/try.h"
+#include "tools/habackup/driver.h"
+
+#define HALF_DIGITS 8 /* a directory's name has the timeline, and the upper half of the position */
+
+struct directory {
+    char name[2 * HALF_DIGITS + 1];
+    uint32_t timeline;
+    uint32_t upper;
+    bool is_listed;
+};
+
+static struct {
+    const struct catalog_backup *of;
+    char *top;                     /* directories and history files, one a line */
+    struct directory *directories; /* by name */
+    size_t n_directories;
+    char *paths; /* of all files in the directories that are listed */
+    size_t len;
+} archive;
+
+static void
+path_of(const struct catalog *c, const char *name, char out[ARCHIVE_PATH_MAX])
+{
+    (void)snprintf(out,
+                   ARCHIVE_PATH_MAX,
+                   "archive/%s/%s%s%.*s",
+                   c->cluster,
+                   c->archive,
+                   name[0] == '\0' ? "" : "/",
+                   (int)strcspn(name, "\n"),
+                   name);
+}
+
+int
+archive_open(struct catalog *c, const struct catalog_backup *of, struct err *err)
+{
+    const size_t digits = sizeof archive.directories->name - 1;
+    char path[ARCHIVE_PATH_MAX];
+
+    free(archive.top);
+    free(archive.directories);
+    free(archive.paths);
+    memset(&archive, 0, sizeof archive);
+    archive.of = of;
+    archive.paths = MUST(strdup(""));
+    catalog_read_segments(c, of, "");
+    path_of(c, "", path);
+    TRY(driver_list_files(path, &archive.top, err));
+    archive.directories = MUST(calloc(strlen(archive.top) / digits + 1, sizeof(struct directory)));
+    for (const char *line = archive.top; *line != '\0'; line += strspn(line, "\n")) {
+        const size_t len = strcspn(line, "\n");
+
+        if (len == digits && strspn(line, "0123456789ABCDEF") == len) {
+            struct directory *d = &archive.directories[archive.n_directories++];
+            const uint64_t number = strtoull(line, NULL, 16);
+
+            memcpy(d->name, line, len);
+            d->timeline = (uint32_t)(number >> 32);
+            d->upper = (uint32_t)number;
+        }
+        line += len;
+    }
+    return HA_OK;
+}
+
+static int
+list(const struct catalog *c, struct directory *d, struct err *err)
+{
+    char path[ARCHIVE_PATH_MAX];
+    char *names = NULL;
+
+    if (d->is_listed) {
+        return HA_OK;
+    }
+    path_of(c, d->name, path);
+    TRY(driver_list_files(path, &names, err));
+    for (const char *line = names; *line != '\0'; line += strspn(line, "\n")) {
+        const size_t len = strcspn(line, "\n");
+        const size_t size = sizeof d->name + len + 2;
+
+        archive.paths = MUST(realloc(archive.paths, archive.len + size));
+        archive.len += (size_t)snprintf(
+            archive.paths + archive.len, size, "%s/%.*s\n", d->name, (int)len, line);
+        line += len;
+    }
+    free(names);
+    d->is_listed = true;
+    return HA_OK;
+}
+
+int
+archive_load(struct catalog *c, uint64_t from_lsn, uint64_t to_lsn, struct err *err)
+{
+    const size_t before = archive.len;
+
+    for (size_t i = 0; i < archive.n_directories; i++) {
+        struct directory *d = &archive.directories[i];
+
+        if (d->upper >= from_lsn >> 32 && d->upper <= to_lsn >> 32) {
+            TRY(list(c, d, err));
+        }
+    }
+    if (archive.len != before) {
+        catalog_read_segments(c, archive.of, archive.paths);
+    }
+    return HA_OK;
+}
+
+/* The last directory of a timeline may have nothing but a partial segment. */
+static int
+load_ends(struct catalog *c, struct err *err)
+{
+    for (size_t i = archive.n_directories; i-- > 0;) {
+        struct directory *d = &archive.directories[i];
+        const struct catalog_segment *last = catalog_last_segment(c, d->timeline);
+
+        if (last == NULL || last->lsn >> 32 < d->upper) {
+            TRY(list(c, d, err));
+            catalog_read_segments(c, archive.of, archive.paths);
+        }
+    }
+    return HA_OK;
+}
+
+int
+archive_follow(struct catalog *c, uint32_t timeline, struct err *err)
+{
+    char path[ARCHIVE_PATH_MAX];
+    char name[PG_HISTORY_NAME_MAX];
+    char *history = NULL;
+
+    if (timeline == 0) {
+        TRY(load_ends(c, err));
+        timeline = c->newest_timeline;
+    }
+    pg_history_name(timeline, name);
+    path_of(c, name, path);
+    if (strstr(archive.top, name) != NULL) {
+        TRY(driver_read(path, &history, err));
+    } else if (timeline != archive.of->timeline && timeline != 1) {
+        return err_set(err, HA_ENOTFOUND, "the archive lacks %s", name);
+    }
+    const int rc = catalog_read_history(c, timeline, history == NULL ? "" : history, err);
+
+    free(history);
+    return rc;
+}
+
+int
+archive_walk(struct catalog *c,
+             const struct catalog_backup *from,
+             uint64_t until_lsn,
+             struct catalog_walk *out,
+             struct err *err)
+{
+    TRY(archive_load(c, from->start_lsn, UINT64_MAX, err));
+    *out = catalog_walk(c, from, until_lsn);
+    return HA_OK;
+}
+
+bool
+archive_path(const struct catalog *c, const char *segment, char out[ARCHIVE_PATH_MAX])
+{
+    char beginning[2 * CATALOG_NAME_MAX];
+
+    (void)snprintf(beginning, sizeof beginning, "%.*s/%s-", 2 * HALF_DIGITS, segment, segment);
+    const char *line = strstr(archive.paths, beginning);
+
+    if (line != NULL) {
+        path_of(c, line, out);
+    }
+    return line != NULL;
+}

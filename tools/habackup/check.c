@@ -1,0 +1,168 @@
+#include "tools/habackup/check.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/path.h"
+#include "base/system/timestamp.h"
+#include "base/try.h"
+#include "tools/habackup/archive.h"
+#include "tools/habackup/descent.h"
+#include "tools/habackup/driver.h"
+#include "tools/habackup/process.h"
+#include "tools/habackup/recovery.h"
+#include "tools/habackup/repository.h"
+
+#define SEARCHED_SEGMENTS 16
+
+struct range {
+    int64_t from_s;
+    int64_t until_s; /* a time before this second can be restored */
+};
+
+/* Recovery to a time ends before a later record of this kind, and fails without one. */
+static void
+on_record(void *data, const char *line)
+{
+    int64_t *last_s = data;
+    const char *record = strstr(line, "desc: ");
+    char day[11];
+    char second[9];
+    char text[TIMESTAMP_MAX];
+    int64_t at_s = 0;
+
+    if (record == NULL || (sscanf(record, "desc: COMMIT %10s %8s", day, second) != 2 &&
+                           sscanf(record, "desc: ABORT %10s %8s", day, second) != 2)) {
+        return;
+    }
+    (void)snprintf(text, sizeof text, "%sT%sZ", day, second);
+    if (timestamp_parse(text, &at_s) == TIMESTAMP_ZONED && at_s > *last_s) {
+        *last_s = at_s;
+    }
+}
+
+/* zstd also reads gzip and LZ4, and passes on what is not compressed. */
+static int
+read_last_commit(const struct task *task,
+                 const char *stored,
+                 const char *segment,
+                 int64_t *out_s,
+                 struct err *err)
+{
+    char scratch[] = "/tmp/habackup-XXXXXX";
+    char packed[TASK_PATH_MAX];
+    char plain[TASK_PATH_MAX];
+    char program[TASK_PATH_MAX];
+    const char *const unpack[] = {"zstd", "-qdcf", packed, NULL};
+    const char *const dump[] = {
+        "env", "TZ=UTC", "LC_ALL=C", program, "--rmgr=Transaction", plain, NULL};
+
+    if (mkdtemp(scratch) == NULL) {
+        return err_set(err, HA_EIO, "/tmp: %s", strerror(errno));
+    }
+    (void)PATH_FORMAT(packed, "%s/packed", scratch);
+    (void)PATH_FORMAT(plain, "%s/%s", scratch, segment);
+    (void)PATH_FORMAT(program, "%s/pg_waldump", task->bin_dir);
+    int rc = driver_download(stored, packed, err);
+
+    rc = rc == HA_OK ? process_run_into(unpack, plain, err) : rc;
+    if (rc == HA_OK) {
+        (void)process_each_line(dump, on_record, out_s);
+    }
+    recovery_empty(scratch);
+    (void)rmdir(scratch);
+    return rc;
+}
+
+/* A segment may be archived days after its commits, so its file's time is only the last resort. */
+static int
+read_range(const struct task *task, const struct plan *p, struct range *out, struct err *err)
+{
+    const struct catalog *c = &p->catalog;
+    const struct catalog_backup *oldest = c->backups;
+    char name[CATALOG_NAME_MAX];
+    char stored[ARCHIVE_PATH_MAX];
+
+    while (!catalog_is_ancestor(c, oldest)) {
+        oldest++;
+    }
+    *out = (struct range){.from_s = oldest->stop_s + 1};
+    for (uint64_t i = 0; out->until_s == 0 && i < p->walk.n_segments; i++) {
+        if (i == SEARCHED_SEGMENTS) {
+            catalog_name_before(c, p->walk.end_lsn, name);
+            return driver_archived_at(c, name, &out->until_s, err);
+        }
+        catalog_name_before(c, p->walk.end_lsn - i * c->segment_bytes, name);
+        if (archive_path(c, name, stored)) {
+            TRY(read_last_commit(task, stored, name, &out->until_s, err));
+        }
+    }
+    return HA_OK;
+}
+
+static int
+judge(const struct plan *p, const struct range *range, struct err *err)
+{
+    const bool is_time = p->target.before_s != CATALOG_LATEST.before_s;
+
+    if (plan_lacks_wal(p) || p->walk.end_lsn < p->backup->stop_lsn) {
+        return plan_refuse_hole(p, err);
+    }
+    if (is_time && p->target.before_s >= range->until_s) {
+        return p->walk.has_hole
+                   ? err_set(err, HA_ENOTFOUND, "the archive lacks %s", p->walk.missing)
+                   : err_set(err,
+                             HA_ENOTFOUND,
+                             "the archive has no commit after that time; try latest");
+    }
+    return err_set(err,
+                   HA_OK,
+                   "backup %s%s leads to the target",
+                   p->backup->label,
+                   p->backup->has_bad_pages ? ", WITH DAMAGED PAGES," : "");
+}
+
+int
+check_target(const struct task *task, struct err *said)
+{
+    static struct plan p;
+    struct err verdict = {0};
+    struct descent descent;
+    struct range range;
+    char from[TIMESTAMP_MAX];
+    char until[TIMESTAMP_MAX];
+
+    repository_choose_given();
+    int rc = plan_make(task, task->target, &p, &verdict);
+    const struct catalog_target target = p.target;
+
+    /* A time before the oldest backup has no plan of its own that could tell the range. */
+    if (rc != HA_OK && (rc != HA_ENOTFOUND || p.catalog.n_backups == 0 ||
+                        plan_make(task, "latest", &p, said) != HA_OK)) {
+        *said = verdict;
+        return rc;
+    }
+    p.target = target;
+    TRY(read_range(task, &p, &range, said));
+    TRY(descent_read(&p, &descent, said));
+    rc = rc == HA_OK ? judge(&p, &range, &verdict) : rc;
+    if (descent.has_outlived && task->chosen[0] == '\0') {
+        (void)puts(descent.cluster);
+        (void)err_set(&verdict, HA_OK, "there is a newer cluster, so choose one with --cluster");
+        rc = CHECK_PASSES_OVER;
+    }
+    timestamp_format(range.from_s, from);
+    timestamp_format(range.until_s > range.from_s ? range.until_s - 1 : range.from_s, until);
+    (void)err_set(said,
+                  verdict.code,
+                  "%s; the backups of cluster %s reach from %s to %s",
+                  verdict.text,
+                  p.catalog.cluster,
+                  from,
+                  until);
+    descent_mention(&descent, said);
+    return rc;
+}

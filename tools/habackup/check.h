@@ -1,0 +1,15 @@
+/*
+ * check.h - whether a target can be restored, before anything is stopped or downloaded.
+ */
+#ifndef HA_HABACKUP_CHECK_H
+#define HA_HABACKUP_CHECK_H
+
+#include "base/err.h"
+#include "tools/habackup/task.h"
+
+#define CHECK_PASSES_OVER 3 /* a newer cluster, whose ID goes to the standard output */
+
+/* `said` has the range in any case, if the repository has one. Needs three segments in /tmp. */
+int check_target(const struct task *task, struct err *said) HA_MUST_CHECK;
+
+#endif

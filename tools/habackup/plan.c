@@ -1,0 +1,250 @@
+#include "tools/habackup/plan.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "agent/postgres/wal/pg_wal.h"
+#include "base/lsn.h"
+#include "base/path.h"
+#include "base/system/small_file.h"
+#include "base/system/timestamp.h"
+#include "base/try.h"
+#include "tools/habackup/archive.h"
+#include "tools/habackup/driver.h"
+#include "tools/habackup/process.h"
+#include "tools/habackup/timeline.h"
+
+#define HISTORY_MAX (1 << 20)
+#define REPLAYED_SEGMENTS 6 /* that lie in pg_wal at a time */
+
+/* PostgreSQL reads its settings before it knows the names of time zones, so the time is in UTC. */
+static int
+read_target(const char *text, struct plan *p, struct err *err)
+{
+    const char *fraction = text + strcspn(text, ".");
+    const int n_digits = fraction[0] == '\0' ? 0 : (int)strspn(fraction + 1, "0123456789");
+    char whole[2 * TIMESTAMP_MAX];
+    char utc[TIMESTAMP_MAX];
+
+    p->target = CATALOG_LATEST;
+    if (text[0] == '\0' || strcmp(text, "latest") == 0) {
+        return HA_OK;
+    }
+    if (pg_lsn_parse(text, &p->target.lsn)) {
+        (void)snprintf(p->setting, sizeof p->setting, "recovery_target_lsn=%.20s", text);
+        return HA_OK;
+    }
+    (void)snprintf(whole,
+                   sizeof whole,
+                   "%.*s%s",
+                   (int)(fraction - text),
+                   text,
+                   fraction + (n_digits > 0 ? n_digits + 1 : 0));
+    if (timestamp_parse(whole, &p->target.before_s) != TIMESTAMP_ZONED) {
+        return err_set(err, HA_EINVAL, "%.60s: allowed: latest, an LSN, a time with a zone", text);
+    }
+    timestamp_format(p->target.before_s, utc);
+    (void)snprintf(p->setting,
+                   sizeof p->setting,
+                   "recovery_target_time=%.19s%.*s+00",
+                   utc,
+                   n_digits == 0  ? 0
+                   : n_digits < 6 ? n_digits + 1
+                                  : 7,
+                   fraction);
+    return HA_OK;
+}
+
+static int
+check_major(const struct task *task, const struct catalog_backup *backup, struct err *err)
+{
+    char program[TASK_PATH_MAX];
+    const char *const argv[] = {program, "--version", NULL};
+    char *text = NULL;
+
+    (void)PATH_FORMAT(program, "%s/postgres", task->bin_dir);
+    if (process_run(argv, &text, err) != HA_OK) {
+        return err->code;
+    }
+    const unsigned long major = strtoul(text + strcspn(text, "0123456789"), NULL, 10);
+
+    free(text);
+    return major == backup->major ? HA_OK
+                                  : err_set(err,
+                                            HA_EVERSION,
+                                            "backup %s needs PostgreSQL %u, and this is %lu",
+                                            backup->label,
+                                            backup->major,
+                                            major);
+}
+
+/* Backups from before a major upgrade cannot be opened. */
+static int
+refuse_outside(const struct catalog *c, struct err *err)
+{
+    const struct catalog_backup *oldest = c->backups;
+    char from[TIMESTAMP_MAX];
+    char to[TIMESTAMP_MAX];
+
+    while (oldest->major != c->backups[c->n_backups - 1].major) {
+        oldest++;
+    }
+    timestamp_format(oldest->stop_s + 1, from);
+    timestamp_format((int64_t)time(NULL), to);
+    return err_set(err,
+                   HA_ENOTFOUND,
+                   "no backup leads to that time; the backups reach from %s to now, %s",
+                   from,
+                   to);
+}
+
+static int
+refuse_too_early(const struct plan *p, struct err *err)
+{
+    const struct catalog *c = &p->catalog;
+    char at[TIMESTAMP_MAX];
+    char lsn[LSN_TEXT_MAX];
+
+    if (c->n_backups == 0) {
+        return err_set(err, HA_ENOTFOUND, "cluster %s has no backup", c->cluster);
+    }
+    if (p->is_opened) {
+        return refuse_outside(c, err);
+    }
+    timestamp_format(c->backups[0].stop_s + 1, at);
+    lsn_format(c->backups[0].stop_lsn, lsn);
+    return err_set(
+        err, HA_ENOTFOUND, "no backup leads to the target; the oldest ends at %s, %s", at, lsn);
+}
+
+/* The archive may not have the history of a new timeline yet. */
+static int
+follow_member(const struct task *task, uint32_t timeline, struct catalog *c, struct err *err)
+{
+    static char history[HISTORY_MAX];
+    char name[PG_HISTORY_NAME_MAX];
+
+    pg_history_name(timeline, name);
+    if (small_file_read(history, sizeof history, "%s/pg_wal/%s", task->pgdata, name) <= 0) {
+        return archive_follow(c, timeline, err);
+    }
+    return catalog_read_history(c, timeline, history, err);
+}
+
+/* Reads the history of the timeline that was asked for, or of the one that has the target. */
+static int
+follow_timeline(const struct task *task,
+                const struct catalog_backup *newest,
+                struct plan *p,
+                struct err *err)
+{
+    struct catalog *c = &p->catalog;
+    uint32_t timeline = (uint32_t)strtoul(task->timeline, NULL, 10);
+
+    TRY(archive_open(c, newest, err));
+    if (p->is_opened) {
+        return follow_member(task, timeline, c, err);
+    }
+    if (task->conninfo[0] != '\0') {
+        return archive_follow(c, timeline, err);
+    }
+    if (archive_follow(c, 0, err) != HA_OK) {
+        return err->code;
+    }
+    int rc = timeline != 0 ? timeline_check(c, timeline, err)
+                           : timeline_choose(c, p->target, &timeline, err);
+
+    if (rc == HA_EREFUSED && p->known_timeline != 0) {
+        timeline = p->known_timeline;
+        rc = HA_OK;
+    }
+    return rc != HA_OK || timeline == c->newest_timeline ? rc : archive_follow(c, timeline, err);
+}
+
+/* An opened time needs no WAL from after the next backup. */
+static int
+walk_from_backup(struct plan *p, struct err *err)
+{
+    struct catalog *c = &p->catalog;
+    uint64_t to_lsn = UINT64_MAX;
+
+    for (size_t i = c->n_backups; p->is_opened && i-- > 0;) {
+        if (c->backups[i].start_s > p->target.before_s && catalog_is_ancestor(c, &c->backups[i])) {
+            to_lsn = c->backups[i].stop_lsn;
+        }
+    }
+    TRY(archive_load(c, p->backup->start_lsn, to_lsn, err));
+    p->walk = catalog_walk(c, p->backup, 0);
+    return HA_OK;
+}
+
+int
+plan_make(const struct task *task, const char *target, struct plan *p, struct err *err)
+{
+    struct catalog *c = &p->catalog;
+
+    catalog_free(c);
+    p->setting[0] = '\0';
+    if (read_target(target, p, err) != HA_OK || driver_list(task, c, err) != HA_OK) {
+        return err->code;
+    }
+    const struct catalog_backup *newest = catalog_before(c, p->target);
+    const bool is_future =
+        p->target.before_s != CATALOG_LATEST.before_s && p->target.before_s > time(NULL);
+
+    if (newest == NULL ||
+        (p->is_opened && (is_future || newest->major != c->backups[c->n_backups - 1].major))) {
+        return refuse_too_early(p, err);
+    }
+    if (check_major(task, newest, err) != HA_OK || follow_timeline(task, newest, p, err) != HA_OK) {
+        return err->code;
+    }
+    /* An older backup and its WAL may lead past the damage. */
+    p->target.needs_good_pages = true;
+    p->backup = catalog_choose(c, p->target);
+    if (p->backup != NULL) {
+        TRY(walk_from_backup(p, err));
+    }
+    if (p->backup == NULL || p->walk.has_hole) {
+        p->target.needs_good_pages = false;
+        p->backup = catalog_choose(c, p->target);
+    }
+    if (p->backup == NULL) {
+        return refuse_too_early(p, err);
+    }
+    return walk_from_backup(p, err);
+}
+
+/* Recovery without a target would take the hole for the end, and say nothing. */
+bool
+plan_lacks_wal(const struct plan *p)
+{
+    const bool is_beyond = p->target.lsn != UINT64_MAX && p->target.lsn >= p->walk.end_lsn;
+
+    return is_beyond || (p->walk.has_hole && p->setting[0] == '\0');
+}
+
+int
+plan_refuse_hole(const struct plan *p, struct err *err)
+{
+    char lsn[LSN_TEXT_MAX];
+
+    lsn_format(p->walk.end_lsn, lsn);
+    return err_set(err,
+                   HA_ENOTFOUND,
+                   "the archive %s %s; allowed: a target before %s",
+                   p->walk.has_hole ? "lacks" : "ends before",
+                   p->walk.missing,
+                   lsn);
+}
+
+uint64_t
+plan_bytes(const struct plan *p)
+{
+    const uint64_t left_out = databases_left_out_bytes(&p->databases);
+    const uint64_t bytes = p->backup->data_bytes > left_out ? p->backup->data_bytes - left_out : 0;
+
+    return bytes + bytes / 8 + (uint64_t)REPLAYED_SEGMENTS * p->catalog.segment_bytes;
+}

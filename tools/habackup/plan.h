@@ -1,0 +1,37 @@
+/*
+ * plan.h - which backup and which timeline lead to a target; decided before any download.
+ */
+#ifndef HA_HABACKUP_PLAN_H
+#define HA_HABACKUP_PLAN_H
+
+#include "tools/habackup/catalog.h"
+#include "tools/habackup/databases.h"
+#include "tools/habackup/task.h"
+
+struct plan {
+    struct catalog catalog;
+    struct catalog_target target;
+    char setting[128]; /* that tells PostgreSQL the target; "" = the end of the archive */
+    const struct catalog_backup *backup;
+    struct catalog_walk walk;
+    struct databases databases; /* empty unless some may be left out */
+    uint32_t known_timeline;    /* a drill's, for where a restore would ask; else 0 */
+    const char *tablespaces;    /* the directory that takes them; NULL = they go where they were */
+    bool is_opened;             /* as in struct recovery */
+    bool is_at_end;             /* is_opened: the WAL has no commit after the time */
+};
+
+/* `target` is latest, a time or an LSN. */
+int plan_make(const struct task *task, const char *target, struct plan *p, struct err *err)
+    HA_MUST_CHECK;
+
+/* The target lies behind the WAL that can be replayed, as far as names of segments tell. */
+bool plan_lacks_wal(const struct plan *p);
+
+/* Names where that WAL ends. */
+int plan_refuse_hole(const struct plan *p, struct err *err);
+
+/* The room for the databases that are not left out, and for their replay. */
+uint64_t plan_bytes(const struct plan *p);
+
+#endif
