@@ -69,6 +69,13 @@ struct api_copy {
     uint64_t rate;        /* bytes a second */
 };
 
+/* This member's WAL waits for a repository that fails. */
+struct api_archive_stall {
+    const char *repository; /* NULL = it does not */
+    const char *cause;      /* a sentence that names the repository; "" = not known */
+    uint64_t rate;          /* bytes of WAL a second */
+};
+
 /* What is rendered, at one moment. */
 struct api_view {
     const struct core *core;
@@ -97,6 +104,7 @@ struct api_view {
     const char *restore_failure;       /* "" = none so far; NULL without HA_RESTORE_FROM */
     struct api_copy backup_copy;       /* of the job that runs on this member */
     const char *backups_open_at;       /* the time of a copy on this member; NULL = none */
+    struct api_archive_stall stall;
     struct api_declared declared;
     struct api_hooks hooks;
     const char *settings_problem;    /* why the agent leaves out a setting; NULL = it does not */

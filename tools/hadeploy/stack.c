@@ -202,15 +202,22 @@ add_other_generations(const struct deployment *d, json_t *stack, const char *ser
 
 /* A directory has the same path in a task as on its node. */
 static void
-add_repository(const struct deployment *d, json_t *database, const char *path, bool is_read_only)
+add_directory(json_t *database, const char *path, bool is_read_only)
 {
     json_t *entry = json_pack("{s:s, s:b}", "type", "bind", "read_only", is_read_only);
 
-    if (*path == '/' &&
-        !names_contain("azure gcs sftp", fact(d->extras, "PGBACKREST_REPO1_TYPE"))) {
+    if (*path == '/') {
         put(entry, "source", path);
         put(entry, "target", path);
         (void)json_array_append_new(list_at(database, "volumes"), entry);
+    }
+}
+
+static void
+add_repository(const struct deployment *d, json_t *database, const char *path, bool is_read_only)
+{
+    if (!names_contain("azure gcs sftp", fact(d->extras, "PGBACKREST_REPO1_TYPE"))) {
+        add_directory(database, path, is_read_only);
     }
 }
 
@@ -230,6 +237,7 @@ add_database(const struct deployment *d, json_t *stack)
     if (is_set("HA_BACKUP")) {
         add_port(database, get_or("HA_BACKUP_PORT", "8432"), "host");
         add_repository(d, database, get("HA_BACKUP"), false);
+        add_directory(database, get("HA_BACKUP_DRILL_DIR"), false);
     }
     if (!is("HA_RESTORE_FROM", get("HA_BACKUP"))) {
         add_repository(d, database, get("HA_RESTORE_FROM"), true);

@@ -35,6 +35,12 @@ static const struct field OF_RECORD[] = {
     NUMBER(backup_record, max_age_s),
     NUMBER(backup_record, is_restore_ignored),
     TEXT(backup_record, origin),
+    TEXT(backup_record, drill_address),
+    NUMBER(backup_record, from_s),
+    NUMBER(backup_record, until_s),
+    NUMBER(backup_record, stalled_s),
+    NUMBER(backup_record, drop_mb),
+    NUMBER(backup_record, drop_timeline),
     {NULL, 0, 0},
 };
 

@@ -143,6 +143,8 @@ backup_put_status(json_t *object, const struct picture *p)
     json_t *o = json_object();
 
     (void)json_object_set_new(o, "job", job_json(p, &r.job));
+    put_time(o, "restorable_from", r.from_s);
+    put_time(o, "restorable_until", backup_range_end_s(&r));
     for (enum backup_topic topic = 0; topic < TOPIC_COUNT; topic++) {
         if (r.results[topic].job != 0) {
             (void)json_object_set_new(o, backup_topic_name(topic), result_json(&r.results[topic]));
@@ -190,16 +192,21 @@ backup_put_metrics(struct metrics_page *page, const struct api_view *view)
 }
 
 bool
-backup_read_request(const struct http_request *request, enum backup_kind *out)
+backup_read_request(const struct http_request *request, struct backup_request *out)
 {
     json_t *body = api_request_object(request);
     const char *action = json_string_value(json_object_get(body, "action"));
-    bool is_known = false;
+    const char *node = get_text(body, "node");
+
+    *out = (struct backup_request){.drops_wal = action != NULL && strcmp(action, "drop-wal") == 0};
+    (void)snprintf(out->node, sizeof out->node, "%s", node);
+    bool is_known = out->drops_wal && json_is_true(json_object_get(body, "force")) &&
+                    json_object_size(body) == 2;
 
     for (enum backup_kind kind = 0; action != NULL && kind < BACKUP_KIND_COUNT; kind++) {
         if (strcmp(action, kind == BACKUP_NONE ? "cancel" : backup_kind_name(kind)) == 0) {
-            *out = kind;
-            is_known = json_object_size(body) == 1;
+            out->kind = kind;
+            is_known = json_object_size(body) == (kind == BACKUP_DRILL && node[0] != '\0' ? 2 : 1);
         }
     }
     json_decref(body);

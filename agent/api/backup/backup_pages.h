@@ -29,8 +29,14 @@ void backup_put_status(json_t *object, const struct picture *p);
 
 void backup_put_metrics(struct metrics_page *page, const struct api_view *view);
 
-/* Reads {"action": ...}; cancel is BACKUP_NONE. False for any other body. */
-bool backup_read_request(const struct http_request *request, enum backup_kind *out);
+struct backup_request {
+    enum backup_kind kind; /* BACKUP_NONE cancels */
+    bool drops_wal;
+    char node[HA_NAME_MAX + HA_ADDRESS_MAX]; /* of a drill; "" = none is named */
+};
+
+/* Reads {"action": ...}. False for any other body. */
+bool backup_read_request(const struct http_request *request, struct backup_request *out);
 
 /* This member makes the cluster's first data from a backup. */
 bool backup_is_restoring(const struct picture *p);

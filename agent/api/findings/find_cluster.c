@@ -11,6 +11,7 @@
 #include "agent/api/findings/receivers.h"
 #include "agent/api/schedule/schedule_pages.h"
 #include "agent/api/status/api_advice.h"
+#include "base/system/timestamp.h"
 #include "store/state/reign_cause.h"
 #include "store/state/sync.h"
 #include "store/state/upgrade.h"
@@ -381,6 +382,50 @@ find_backup_problem(const struct finder *f)
         if (kinds_names(f->kind, problems[i].rule)) {
             (void)finding_warn(f, p->leader->address, problems[i].rule, "%s", problems[i].text);
         }
+    }
+}
+
+void
+find_unproven_backups(const struct finder *f)
+{
+    struct backup_record record;
+
+    backup_record_read(f->picture->view->document, &record);
+    const struct backup_result *drill = &record.results[TOPIC_DRILL];
+
+    if (drill->is_skipped != 0) {
+        json_t *finding =
+            finding_add(f,
+                        NULL,
+                        "The backups are not proven, because a drill lacks room%s%s: %s",
+                        drill->node[0] == '\0' ? "" : " on ",
+                        drill->node,
+                        drill->text);
+
+        finding_set_label(finding);
+        finding_advise(finding,
+                       "Set HA_BACKUP_DRILL_DIR to a directory with room, and type `hactl backups "
+                       "drill`; or add --node with a member that has room.",
+                       NULL);
+    }
+}
+
+void
+find_dropped_wal(const struct finder *f)
+{
+    struct backup_record record;
+    char until[TIMESTAMP_MAX];
+
+    backup_record_read(f->picture->view->document, &record);
+    if (record.drop_mb != 0 && f->picture->leader != NULL) {
+        timestamp_format(record.until_s, until);
+        finding_advise(finding_warn(f,
+                                    f->picture->leader->address,
+                                    RULE_NONE,
+                                    "WAL was given up, so nothing after %s can be restored",
+                                    until),
+                       "Repair the repository. A backup then begins by itself.",
+                       NULL);
     }
 }
 

@@ -9,12 +9,14 @@
 #include "agent/api/api_json.h"
 #include "agent/api/findings/finders.h"
 #include "agent/core/io/outlook.h"
+#include "base/reserve.h"
 
 #define SENTENCES_MAX 800
 
 /* An operator pastes the commands as a superuser, into a database where an application may have
  * functions and operators with PostgreSQL's names. So each name has its schema, or PINNED leads. */
 #define PINNED "SET search_path = pg_catalog; "
+#define MONTH_S (UINT64_C(31) * 86400)
 
 struct words {
     char text[32];
@@ -281,6 +283,54 @@ say_time_left(struct draft *w, uint64_t seconds)
         put_u64(w->facts, "full_in_s", seconds);
         say(w->what, "; at this rate the disk is full in %s", time_of(seconds).text);
     }
+}
+
+/* Each member keeps the WAL that waits, so the fullest disk counts. */
+static uint64_t
+room_for_wal(const struct picture *p)
+{
+    const struct core *core = p->core;
+    const uint64_t reserve =
+        reserve_bytes(core->config.statement_reserve, core->health.host.total_bytes);
+    uint64_t bytes = core->health.host.free_bytes;
+
+    EACH_MEMBER(m, p)
+    {
+        if (m->is_fresh && m->kind == MEMBER_DATABASE && m->status.disk_free != 0 &&
+            m->status.disk_free < bytes) {
+            bytes = m->status.disk_free;
+        }
+    }
+    return bytes > reserve ? bytes - reserve : 0;
+}
+
+void
+find_failing_repository(const struct finder *f)
+{
+    const struct api_archive_stall *stall = &f->picture->view->stall;
+    char what[SENTENCES_MAX] = "WAL archiving fails, because ";
+
+    if (stall->repository == NULL) {
+        return;
+    }
+    const uint64_t left_s = room_for_wal(f->picture) / (stall->rate + 1);
+
+    if (stall->cause[0] != '\0') {
+        say(what, "%.300s", stall->cause);
+    } else {
+        say(what, "the repository %s does not answer, or is too slow", stall->repository);
+    }
+    say(what,
+        "; at this rate the disks last %s",
+        left_s > MONTH_S ? "over a month" : time_of(left_s).text);
+    json_t *finding = finding_warn(f, f->picture->core->config.address, RULE_NONE, "%s", what);
+
+    put_u64(finding_facts(finding), "full_in_s", left_s);
+    finding_advise(finding,
+                   "Repair the repository; the archive then catches up by itself. If it is full, "
+                   "enlarge it, or lower HA_BACKUP_KEEP and type `hactl backup`. If the disks will "
+                   "not last, `hactl backups drop-wal --force` gives up the WAL that waits.",
+                   NULL);
 }
 
 void

@@ -2,6 +2,21 @@
 
 #include <string.h>
 
+int64_t
+backup_range_end_s(const struct backup_record *r)
+{
+    return r->until_s != 0 ? r->until_s : r->stalled_s;
+}
+
+bool
+backup_is_doubted(const struct backup_record *r)
+{
+    const struct backup_result *verify = &r->results[TOPIC_VERIFY];
+    const struct backup_result *drill = &r->results[TOPIC_DRILL];
+
+    return verify->n_failures != 0 || (drill->n_failures != 0 && drill->job > verify->job);
+}
+
 const char *
 backup_kind_name(int64_t kind)
 {

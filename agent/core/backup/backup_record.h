@@ -64,10 +64,28 @@ struct backup_record {
     int64_t reign;  /* of the last good backup */
     int64_t max_age_s;
     int64_t is_restore_ignored;
-    char origin[BACKUP_TEXT_MAX]; /* of a cluster that was restored */
+    char origin[BACKUP_TEXT_MAX];       /* of a cluster that was restored */
+    char drill_address[HA_ADDRESS_MAX]; /* of the member that was named for drills; "" = none */
+
+    /* The range that can be restored. */
+    int64_t from_s;    /* 0 = not known */
+    int64_t until_s;   /* where a hole follows the newest backup; 0 = none does */
+    int64_t stalled_s; /* since when WAL waits for a repository that fails; 0 = none does */
+
+    /* Until the next good backup: the WAL before this position may be left out of the archive. */
+    int64_t drop_mb; /* 0 = nobody has agreed to that */
+    int64_t drop_timeline;
+
     struct backup_job job;
     struct backup_result results[TOPIC_COUNT];
 };
+
+/* The end of the range that can be restored; 0 = the present. */
+int64_t backup_range_end_s(const struct backup_record *r);
+
+/* A check has failed, or a drill that no good check has followed. Any backup may be the last good
+ * one then. */
+bool backup_is_doubted(const struct backup_record *r);
 
 /* "init", "full", "incr", "verify", "drill"; "" for any other number. */
 const char *backup_kind_name(int64_t kind);

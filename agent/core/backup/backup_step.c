@@ -17,6 +17,7 @@
 #define RETRY_S 60 /* doubled after each failure */
 #define RETRY_DOUBLINGS_MAX 6
 #define DRILL_RETRY_S 86400
+#define DROPS_WAL_FROM_LEVEL 9
 #define UPDATE_MS 600000 /* a difference that outlasts the last start by so much is a mistake */
 
 int64_t
@@ -126,11 +127,11 @@ is_verify_due(const struct backup_plan *plan, const struct backup_record *r, int
            now_s >= (last->job != 0 ? last->ended_s : r->since_s) + plan->verify_every_s;
 }
 
-/* The first backup is drilled at once. */
+/* The first backup is drilled at once. A drill without room has read the whole repository too. */
 static bool
 is_drill_due(const struct backup_plan *plan, const struct backup_result *last, int64_t now_s)
 {
-    const bool has_passed = last->n_failures == 0 && last->is_skipped == 0;
+    const bool has_passed = last->n_failures == 0;
     const int64_t every_s = plan->drill_every_s;
 
     return every_s != 0 &&
@@ -172,7 +173,7 @@ start_over(struct backup_record *r, int64_t repository, int64_t now_s)
 {
     r->repository = repository;
     r->since_s = repository == 0 ? 0 : now_s;
-    r->sysid = r->full_s = 0;
+    r->sysid = r->full_s = r->from_s = r->until_s = r->stalled_s = r->drop_mb = 0;
     memset(r->results, 0, sizeof r->results);
     begin_job(r, BACKUP_NONE);
 }
@@ -182,6 +183,27 @@ backup_rest(struct backup_record *r)
 {
     start_over(r, 0, 0);
     r->max_age_s = 0;
+}
+
+/* The range stays short until the archive has caught up. */
+static void
+follow_archive(const struct picture *p, const struct backup_primary *me, struct backup_record *r)
+{
+    struct backup_result *last = &r->results[TOPIC_BACKUP];
+
+    if (r->stalled_s == 0) {
+        r->stalled_s = r->repository == 0 ? 0 : me->stalled_s;
+    } else if (me->stalled_s == 0 && p->core->pg.archiver_waiting == 0) {
+        r->stalled_s = 0;
+        /* The backup that ends the hole does not wait for the pause after many failures. */
+        last->n_failures = r->drop_mb != 0 && last->n_failures > 1 ? 1 : last->n_failures;
+    }
+}
+
+static bool
+can_drill(const struct picture *p, const struct picture_member *m)
+{
+    return m != NULL && (m->is_leader || is_fit_standby(p, m));
 }
 
 void
@@ -197,9 +219,11 @@ backup_lead(const struct picture *p, const struct backup_primary *me, struct bac
         start_over(r, repository, now_s);
     }
     r->max_age_s = repository == 0 ? 0 : me->plan->max_age_s;
+    follow_archive(p, me, r);
     if (repository != 0 && job->kind == BACKUP_NONE) {
-        /* Nothing behind the hole that this primary has inherited can be restored until then. */
-        const bool is_urgent = p->core->pg.has_archive_hole && r->reign != (int64_t)s->reign &&
+        /* Nothing behind a hole can be restored until then. */
+        const bool is_inherited = p->core->pg.has_archive_hole && r->reign != (int64_t)s->reign;
+        const bool is_urgent = (is_inherited || (r->drop_mb != 0 && r->stalled_s == 0)) &&
                                r->results[TOPIC_BACKUP].n_failures == 0;
         /* The first backup is the primary's own, and the archive waits for it. */
         const bool may_begin = r->sysid == 0 || do_members_agree(p);
@@ -225,10 +249,13 @@ backup_lead(const struct picture *p, const struct backup_primary *me, struct bac
     const bool prefers_primary = me->plan->is_primary_only && !damage_is_known(&p->core->pg);
     const bool needs_primary =
         job->kind == BACKUP_INIT || job->needs_primary != 0 || prefers_primary;
+    const bool is_named = job->kind == BACKUP_DRILL && r->drill_address[0] != '\0' &&
+                          can_drill(p, picture_member_at(p, r->drill_address));
 
     backup_text_copy(job->runner,
                      sizeof job->runner,
-                     choose_runner(p, needs_primary, (enum backup_kind)job->kind));
+                     is_named ? r->drill_address
+                              : choose_runner(p, needs_primary, (enum backup_kind)job->kind));
     backup_text_copy(job->primary, sizeof job->primary, p->core->config.address);
     (void)snprintf(job->pgdata, sizeof job->pgdata, "%s", me->pgdata);
     (void)snprintf(job->run_dir, sizeof job->run_dir, "%s", me->run_dir);
@@ -285,6 +312,7 @@ note(struct backup_result *result, const struct backup_job *job, bool is_good, i
 static void
 note_skipped(struct backup_result *result,
              const struct backup_job *job,
+             const char *node,
              const char *text,
              int64_t now_s)
 {
@@ -292,6 +320,7 @@ note_skipped(struct backup_result *result,
     result->ended_s = now_s;
     if (result->n_failures == 0) {
         result->is_skipped = 1;
+        backup_text_copy(result->node, sizeof result->node, node);
         backup_text_copy(result->text, sizeof result->text, text);
     }
 }
@@ -310,7 +339,7 @@ backup_finish(struct backup_record *r,
         outcome == BACKUP_DONE || (outcome == BACKUP_SUSPECT && topic == TOPIC_BACKUP);
 
     if (outcome == BACKUP_SUSPECT && job->is_unasked != 0) {
-        note_skipped(result, job, text, now_s);
+        note_skipped(result, job, node, text, now_s);
         begin_job(r, BACKUP_NONE);
         return;
     }
@@ -323,7 +352,10 @@ backup_finish(struct backup_record *r,
         memcpy(r->results[TOPIC_VERIFY].node, result->node, sizeof result->node);
         memcpy(r->results[TOPIC_VERIFY].text, result->text, sizeof result->text);
     }
-    r->reign = is_good && topic == TOPIC_BACKUP ? job->reign : r->reign;
+    if (is_good && topic == TOPIC_BACKUP) {
+        r->reign = job->reign;
+        r->drop_mb = 0;
+    }
     if (is_good && (job->kind == BACKUP_INIT || job->kind == BACKUP_FULL)) {
         r->full_s = job->begun_s;
         r->sysid = job->sysid;
@@ -334,6 +366,47 @@ backup_finish(struct backup_record *r,
     } else {
         begin_job(r, BACKUP_NONE);
     }
+}
+
+void
+backup_note_range(struct backup_record *r, int64_t from_s, int64_t until_s)
+{
+    r->from_s = from_s > 0 ? from_s : r->from_s;
+    if (until_s >= 0 && (r->drop_mb == 0 || backup_topic_of(r->job.kind) == TOPIC_BACKUP)) {
+        r->until_s = until_s;
+    }
+}
+
+int
+backup_drop_wal(const struct picture *p, struct backup_record *r, struct err *err)
+{
+    if (p->core->state.level < DROPS_WAL_FROM_LEVEL) {
+        return reason_refuse(err, REASON_LEVEL_TOO_LOW, "not all members have this version yet");
+    }
+    if (r->stalled_s == 0 || p->leader == NULL) {
+        return reason_refuse(
+            err, REASON_NOT_FOUND, "no primary has WAL that waits for a repository which fails");
+    }
+    r->until_s = backup_range_end_s(r);
+    r->drop_mb = (int64_t)(p->leader->status.pg.lsn >> 20);
+    r->drop_timeline = p->core->state.timeline;
+    begin_job(r, BACKUP_NONE); /* a backup that has begun needs some of that WAL */
+    return HA_OK;
+}
+
+int
+backup_move_drills(const struct picture *p,
+                   const struct picture_member *m,
+                   struct backup_record *r,
+                   struct err *err)
+{
+    if (!can_drill(p, m)) {
+        return reason_refuse(err,
+                             REASON_UNKNOWN_MEMBER,
+                             "that is neither the primary nor a sound standby that streams");
+    }
+    backup_text_copy(r->drill_address, sizeof r->drill_address, m->address);
+    return HA_OK;
 }
 
 int

@@ -19,6 +19,7 @@ struct backup_primary {
     const char *pgdata;
     const char *run_dir;
     bool is_runner_lost; /* backup_is_runner_lost() */
+    int64_t stalled_s;   /* since when its archiver fails; 0 = it does not */
 };
 
 /* What this process remembers of the attempt that it has started last. */
@@ -77,6 +78,18 @@ void backup_finish(struct backup_record *r,
                    const char *node,
                    const char *text,
                    int64_t now_s);
+
+/* Before backup_finish(): what the job has found of the range; -1 = nothing. */
+void backup_note_range(struct backup_record *r, int64_t from_s, int64_t until_s);
+
+/* An operator gives up the WAL that waits for the archive now. HA_OK or HA_EREFUSED. */
+int backup_drop_wal(const struct picture *p, struct backup_record *r, struct err *err);
+
+/* An operator names the member for this drill and the later ones; `m` may be NULL. */
+int backup_move_drills(const struct picture *p,
+                       const struct picture_member *m,
+                       struct backup_record *r,
+                       struct err *err);
 
 /* An operator's job; BACKUP_NONE cancels the present one. HA_OK or HA_EREFUSED. */
 int backup_ask(struct backup_record *r, enum backup_kind kind, struct err *err);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/postgres/backup/pg_archive_marks.h"
+#include "agent/postgres/backup/pg_backup.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_report.h"
@@ -57,11 +58,14 @@ is_on(const struct postgres *pg)
 static struct pg_archive_job
 job_of(const struct postgres *pg)
 {
+    const struct pg_backup_wish *wish = pg_backup_wish(pg);
+
     return (struct pg_archive_job){.pgdata = pg->config.pgdata,
                                    .segment_bytes = pg->look.segment_bytes,
                                    .timeline = pg->facts.timeline,
                                    .lsn = pg->facts.lsn,
-                                   .unarchived = pg->archive->heard};
+                                   .unarchived = pg->archive->heard,
+                                   .dropped = {wish->drop_lsn, wish->drop_timeline}};
 }
 
 static void
@@ -112,7 +116,16 @@ job_done(struct postgres *pg)
     if (a->job.is_changed) {
         pg_postmaster_reload(pg); /* wakes an archiver that rests after its failures */
     }
-    if (a->job.has_inherited && !pg->look.is_refused) {
+    if (a->job.n_dropped != 0) {
+        pg_log(pg,
+               LOG_LEVEL_WARN,
+               "wal_dropped",
+               "%u segments are left out of the archive, on request",
+               (unsigned)a->job.n_dropped);
+        a->job.n_dropped = 0;
+        /* That removes their files, also if it outlasts the question. */
+        (void)pg_session_ask(a->session, "CHECKPOINT", TIMEOUT_MS, on_refused, pg);
+    } else if (a->job.has_inherited && !pg->look.is_refused) {
         (void)pg_session_ask(a->session, REFUSED_SQL, TIMEOUT_MS, on_refused, pg);
     } else {
         pg_session_reset(a->session);
@@ -123,7 +136,7 @@ static bool
 asks_the_same(const struct pg_archive_job *a, const struct pg_archive_job *b)
 {
     return a->timeline == b->timeline && a->lsn / b->segment_bytes == b->lsn / b->segment_bytes &&
-           a->unarchived.lsn == b->unarchived.lsn &&
+           a->dropped.lsn == b->dropped.lsn && a->unarchived.lsn == b->unarchived.lsn &&
            a->unarchived.timeline == b->unarchived.timeline && !b->has_hole && b->refused[0] == 0;
 }
 

@@ -262,7 +262,9 @@ offer_again(DIR *dir, struct pg_archive_job *job)
     struct mark m;
 
     for (rewinddir(dir); next_mark(dir, job, &m);) {
-        const uint64_t ns = m.timeline == job->timeline ? since_ns(dir, m.name, "done") : 0;
+        const bool is_dropped = m.is_segment && m.lsn < job->dropped.lsn;
+        const uint64_t ns =
+            m.timeline == job->timeline && !is_dropped ? since_ns(dir, m.name, "done") : 0;
 
         taken_ns = ns > taken_ns ? ns : taken_ns;
     }
@@ -304,6 +306,22 @@ note_hole(DIR *dir)
     (void)fsync(dirfd(dir));
 }
 
+/* The newest segment stays, so that the archiver goes on trying, and its failure stays known. */
+static void
+give_up_segments(DIR *dir, struct pg_archive_job *job)
+{
+    struct mark m;
+
+    while (next_mark(dir, job, &m)) {
+        if (m.is_segment && (is_in(&m, "ready") || is_in(&m, "refused")) &&
+            m.timeline <= job->dropped.timeline &&
+            m.lsn + 2 * (uint64_t)job->segment_bytes <= job->dropped.lsn) {
+            job->n_dropped += move(dir, m.name, m.state, "done");
+        }
+    }
+    rewinddir(dir);
+}
+
 void
 pg_archive_marks_lead(struct pg_archive_job *job)
 {
@@ -322,6 +340,9 @@ pg_archive_marks_lead(struct pg_archive_job *job)
     job->has_hole = faccessat(dirfd(dir), HOLE, F_OK, 0) == 0;
     if (job->refused[0] != '\0') {
         take_refusal(dir, job);
+    }
+    if (job->dropped.lsn != 0) {
+        give_up_segments(dir, job);
     }
     while (next_mark(dir, job, &m)) {
         const bool is_lacking = is_in(&m, "ready") || is_in(&m, "refused");

@@ -25,6 +25,8 @@ struct pg_archive_job {
     uint64_t lsn;                      /* the server has WAL up to here */
     struct pg_unarchived unarchived;   /* given to a standby, found on a primary */
     char refused[PG_ARCHIVE_NAME_MAX]; /* given to a primary: its archiver fails at this one */
+    struct pg_unarchived dropped;      /* given to a primary: the WAL before it is given up */
+    uint32_t n_dropped;                /* segments that count as archived now */
 
     /* Standby: the first segment that the archive lacks is not here. Primary: given, to be noted;
      * and found, if it is noted. */

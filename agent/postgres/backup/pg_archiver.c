@@ -2,6 +2,7 @@
 
 #include <dirent.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -9,6 +10,7 @@
 #include "agent/postgres/backup/pg_archive_marks.h"
 #include "agent/postgres/backup/pg_backup.h"
 #include "agent/postgres/common/pg_context.h"
+#include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/common/pg_task.h"
@@ -16,10 +18,12 @@
 #include "agent/postgres/settings/pg_settings.h"
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_sql.h"
+#include "base/text.h"
 
 #define EVERY_MS 2000
 #define SELDOM_MS 30000 /* the pulse does not tell archive_mode `always` from `off` */
 #define TIMEOUT_MS 5000
+#define LASTS_MS 10000 /* a new repository takes no WAL until its first backup begins */
 #define READY ".ready"
 
 /* No row: it has no archiver, and the marks are left over. */
@@ -33,6 +37,8 @@ struct backlog {
     uint32_t n;
     char first[PG_PENDING_MAX]; /* by name */
     bool is_overdue;
+    int64_t since_s;
+    char cause[HA_ERR_TEXT_MAX];
 };
 
 struct pg_archiver {
@@ -43,6 +49,8 @@ struct pg_archiver {
     struct backlog found; /* the job's, while it runs */
     uint64_t stamp;       /* of the directory that `found` tells of */
     struct backlog known;
+    uint64_t failed_ms; /* when the present failure was noticed, and the position then */
+    uint64_t failed_lsn;
 };
 
 static void
@@ -75,6 +83,7 @@ job_run(struct postgres *pg)
     struct pg_archiver *a = pg->archiver;
     char path[PG_PATH_MAX + PG_PENDING_MAX + 32];
     struct stat st;
+    char *cause = NULL;
 
     if (!pg_archive_marks_are_as_before(pg->config.pgdata, &a->stamp)) {
         (void)snprintf(path, sizeof path, "%s/pg_wal/archive_status", pg->config.pgdata);
@@ -82,8 +91,29 @@ job_run(struct postgres *pg)
     }
     (void)snprintf(
         path, sizeof path, "%s/pg_wal/archive_status/%s" READY, pg->config.pgdata, a->found.first);
-    a->found.is_overdue =
-        a->found.n > 0 && stat(path, &st) == 0 && time(NULL) - st.st_mtime > a->overdue_s;
+    a->found.since_s = a->found.n > 0 && stat(path, &st) == 0 ? st.st_mtime : 0;
+    a->found.is_overdue = a->found.since_s != 0 && time(NULL) - a->found.since_s > a->overdue_s;
+    (void)snprintf(path, sizeof path, "%s/" PG_BACKUP_FAULT_FILE, pg->config.run_dir);
+    const bool is_said = a->found.n > 0 && pg_file_read(path, &cause, NULL) == HA_OK;
+
+    (void)text_copy(a->found.cause, sizeof a->found.cause, is_said ? cause : "");
+    text_make_printable(a->found.cause);
+    free(cause);
+}
+
+struct pg_stall
+pg_archiver_stall(const struct postgres *pg)
+{
+    const struct pg_archiver *a = pg->archiver;
+
+    if (pg->facts.archiver_fails_at[0] == '\0' || pg->facts.lsn < a->failed_lsn ||
+        uv_now(pg->config.loop) < a->failed_ms + LASTS_MS) {
+        return (struct pg_stall){.cause = ""};
+    }
+    const uint64_t for_s = (uv_now(pg->config.loop) - a->failed_ms) / 1000;
+
+    return (struct pg_stall){
+        a->known.since_s, (pg->facts.lsn - a->failed_lsn) / for_s, a->known.cause};
 }
 
 static void
@@ -110,6 +140,8 @@ report(struct postgres *pg, bool fails)
     const bool failed = pg->facts.archiver_fails_at[0] != '\0';
 
     if (fails && !failed) {
+        pg->archiver->failed_ms = uv_now(pg->config.loop);
+        pg->archiver->failed_lsn = pg->facts.lsn;
         pg_log(pg, LOG_LEVEL_ERROR, "archiver", "WAL archiving fails or hangs at %s", b->first);
     } else if (failed && !fails) {
         pg_log(pg, LOG_LEVEL_INFO, "archiver", "WAL archiving works again");

@@ -10,7 +10,17 @@
 #ifndef HA_POSTGRES_PG_ARCHIVER_H
 #define HA_POSTGRES_PG_ARCHIVER_H
 
+#include <stdint.h>
+
 struct postgres;
+
+struct pg_stall {
+    int64_t since_s;   /* when the first waiting file was finished; 0 = no failure has lasted */
+    uint64_t rate;     /* bytes of WAL a second since the archiver fails */
+    const char *cause; /* habackup's sentence; "" = it has said none */
+};
+
+struct pg_stall pg_archiver_stall(const struct postgres *pg);
 
 void pg_archiver_open(struct postgres *pg);
 void pg_archiver_on_look(struct postgres *pg);

@@ -77,10 +77,12 @@ pg_backup_add_settings(const struct postgres *pg, struct pg_text *text)
     }
     if (pg->backup->cluster[0] != '\0') {
         pg_text_add(&command,
-                    "'%s' --repository=%s --cluster=%s archive-push %%p # runs pgbackrest",
+                    "'%s' --repository=%s --cluster=%s --into='%s/" PG_BACKUP_FAULT_FILE
+                    "' archive-push %%p # runs pgbackrest",
                     pg->config.backup_program,
                     pg->config.backup_repository,
-                    pg->backup->cluster);
+                    pg->backup->cluster,
+                    pg->config.run_dir);
     }
     pg_text_add(text, "archive_mode = on\narchive_command = ");
     pg_text_add_conf(text, command.data == NULL ? "" : command.data);
@@ -102,6 +104,12 @@ pg_backup_set(struct postgres *pg, const struct pg_backup_wish *wish)
     if (is_new && pg->config.backup_repository[0] != '\0' && pg_postmaster_is_real(pg)) {
         pg_owned_put_back(pg);
     }
+}
+
+const struct pg_backup_wish *
+pg_backup_wish(const struct postgres *pg)
+{
+    return &pg->backup->wish;
 }
 
 const char *

@@ -11,6 +11,8 @@
 
 #include "base/err.h"
 
+#define PG_BACKUP_FAULT_FILE "archive-fault" /* in the run directory: why habackup fails */
+
 struct pg_job;
 struct pg_source;
 struct pg_text;
@@ -20,10 +22,13 @@ struct postgres;
 struct pg_backup_wish {
     uint64_t cluster_id;
     uint32_t wal_max_age_s;
+    uint64_t drop_lsn; /* an operator has given up the unarchived WAL before it; 0 = none */
+    uint32_t drop_timeline;
     bool is_clone_source; /* it is wanted, and there is a backup of this system */
 };
 
 void pg_backup_set(struct postgres *pg, const struct pg_backup_wish *wish);
+const struct pg_backup_wish *pg_backup_wish(const struct postgres *pg);
 
 /* The data directory as the server knows it: PGDATA may be a link. */
 const char *pg_backup_pgdata(const struct postgres *pg);

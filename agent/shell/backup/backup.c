@@ -7,7 +7,9 @@
 
 #include "agent/api/api_answer.h"
 #include "agent/api/backup/backup_pages.h"
+#include "agent/api/failover/api_conditions.h"
 #include "agent/core/backup/backup_step.h"
+#include "agent/postgres/backup/pg_archiver.h"
 #include "agent/postgres/backup/pg_backup.h"
 #include "agent/shell/backup/backup_open.h"
 #include "agent/shell/backup/backup_run.h"
@@ -52,7 +54,7 @@ struct agent_backup {
     struct waiting listing;
     struct waiting change;
     struct agent_asked asked;
-    enum backup_kind wanted;
+    struct backup_request wanted;
 
     /* The one proposal in flight. The core borrows the command, and that the candidate. */
     bool is_proposing;
@@ -139,14 +141,33 @@ agent_backup_on_proposed(struct agent *agent, int rc)
     }
 }
 
+static int
+apply_request(const struct backup_request *wanted,
+              const struct api_view *view,
+              struct backup_record *record,
+              struct err *err)
+{
+    struct picture p;
+
+    picture_make(&p, view);
+    if (wanted->drops_wal) {
+        return backup_drop_wal(&p, record, err);
+    }
+    const int rc = backup_ask(record, wanted->kind, err);
+
+    return rc != HA_OK || wanted->node[0] == '\0'
+               ? rc
+               : backup_move_drills(&p, conditions_member(&p, wanted->node), record, err);
+}
+
 static void
-serve_change(struct agent *agent, struct mono now)
+serve_change(struct agent *agent, const struct api_view *view)
 {
     struct agent_backup *b = agent->backup;
     struct backup_record record = b->record;
     struct api_answer answer = {0};
 
-    if (mono_reached(now, b->change.deadline)) {
+    if (mono_reached(view->now, b->change.deadline)) {
         b->is_of_request = false;
         api_answer_refuse(
             &answer, 504, REASON_OUTCOME_UNKNOWN, "no majority has confirmed it; see hactl status");
@@ -154,7 +175,7 @@ serve_change(struct agent *agent, struct mono now)
     } else if (!b->is_proposing) {
         struct err err = {0};
 
-        if (backup_ask(&record, b->wanted, &err) == HA_OK) {
+        if (apply_request(&b->wanted, view, &record, &err) == HA_OK) {
             propose(agent, &record, true);
             return;
         }
@@ -202,8 +223,10 @@ agent_backup_on_request(struct agent *agent,
                           REASON_NO_REPOSITORY,
                           "this member has no HA_BACKUP: see docs/guide/backup-and-recovery.md");
     } else if (is_change && !backup_read_request(request, &b->wanted)) {
-        api_answer_error(
-            &answer, 400, "allowed: POST {\"action\": incr, full, verify, drill, init or cancel}");
+        api_answer_error(&answer,
+                         400,
+                         "allowed: POST {\"action\": incr, full, verify, drill, init or cancel}, "
+                         "drill with \"node\", or drop-wal with \"force\": true");
     } else {
         *w = (struct waiting){true, http_defer(exchange), mono_add(clock_mono(), REQUEST_MS)};
         if (is_change) {
@@ -240,7 +263,37 @@ agent_backup_restore_failure(const struct agent *agent)
                : pg_backup_restore_failure(agent->postgres);
 }
 
+struct api_archive_stall
+agent_backup_stall(const struct agent *agent)
+{
+    if (agent->postgres == NULL || agent->backup == NULL || agent->backup->record.stalled_s == 0) {
+        return (struct api_archive_stall){0};
+    }
+    const struct pg_stall stall = pg_archiver_stall(agent->postgres);
+
+    return (struct api_archive_stall){
+        stall.since_s == 0 ? NULL : agent->config.backup.repository, stall.cause, stall.rate};
+}
+
 /* ---- the runner ---- */
+
+/* The last number that the job has told under that key (tools/habackup/backup.h); -1 = none. */
+static int64_t
+told_number(const struct backup_run *run, const char *key)
+{
+    json_t *text = json_sprintf("[%s]", run->rows.data == NULL ? "" : run->rows.data);
+    json_t *rows = json_loads(json_string_value(text), 0, NULL);
+    int64_t number = -1;
+
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *value = json_object_get(json_array_get(rows, i), key);
+
+        number = json_is_integer(value) ? json_integer_value(value) : number;
+    }
+    json_decref(rows);
+    json_decref(text);
+    return number;
+}
 
 struct api_copy
 agent_backup_copy(const struct agent *agent)
@@ -287,6 +340,7 @@ start_job(struct agent *agent, const struct picture *p)
     b->runner.attempt = job->attempt;
     b->runner.is_stopped = b->runner.has_ended = false;
     if (backup_repository_sum(agent->config.backup.repository) != b->record.repository) {
+        pg_text_free(&b->job.rows);
         backup_text_copy(b->job.said, BACKUP_TEXT_MAX, "its HA_BACKUP differs from the primary's");
         on_job_ended(agent, 1);
         return;
@@ -326,6 +380,7 @@ run_job(struct agent *agent, const struct picture *p)
     } else if (move == BACKUP_REPORT && !b->is_proposing) {
         struct backup_record record = b->record;
 
+        backup_note_range(&record, told_number(&b->job, "from_s"), told_number(&b->job, "until_s"));
         backup_finish(&record,
                       b->status == 0                ? BACKUP_DONE
                       : b->status == SUSPECT_STATUS ? BACKUP_SUSPECT
@@ -401,6 +456,7 @@ lead(struct agent *agent, const struct picture *p)
         .repository = c->backup.repository,
         .pgdata = pg_backup_pgdata(agent->postgres),
         .run_dir = c->run_dir,
+        .stalled_s = pg_archiver_stall(agent->postgres).since_s,
         .is_runner_lost = backup_is_runner_lost(p, &b->record.job, &b->runner_seen_at)};
 
     memcpy(&record, &b->record, sizeof record);
@@ -443,6 +499,8 @@ tell_postgres(const struct agent *agent)
     const struct backup_record *r = &agent->backup->record;
     const struct pg_backup_wish wish = {.cluster_id = agent->core.state.cluster_id,
                                         .wal_max_age_s = c->plan.wal_max_age_s,
+                                        .drop_lsn = (uint64_t)r->drop_mb << 20,
+                                        .drop_timeline = (uint32_t)r->drop_timeline,
                                         .is_clone_source =
                                             c->plan.is_clone_source && r->sysid != 0 &&
                                             r->sysid == (int64_t)agent->core.state.sysid &&
@@ -477,7 +535,7 @@ on_timer(uv_timer_t *timer)
         serve_listing(agent, view.now);
     }
     if (b->change.is_set) {
-        serve_change(agent, view.now);
+        serve_change(agent, &view);
     }
     if (agent->postgres == NULL || agent->core.state.level < LEVEL_DOCUMENT) {
         return;

@@ -33,4 +33,6 @@ const char *agent_backup_restore_failure(const struct agent *agent);
 /* How far the job is that runs here. */
 struct api_copy agent_backup_copy(const struct agent *agent);
 
+struct api_archive_stall agent_backup_stall(const struct agent *agent);
+
 #endif

@@ -15,6 +15,7 @@
 #include "base/text.h"
 
 #define TIME_MAX 48
+#define DATABASE_MAX 64
 #define IDLE_S 3600
 #define IDLE_MAX_S 86400
 
@@ -22,6 +23,7 @@ struct backup_open {
     struct backup_run server;
     struct backup_run cleaner;
     char time[TIME_MAX];
+    char database[DATABASE_MAX]; /* "" = all */
     bool is_closing;             /* on request */
     char ended[BACKUP_TEXT_MAX]; /* why the last copy has ended by itself */
 };
@@ -103,6 +105,7 @@ describe(const struct agent *agent)
              : is_closing(o) ? "closing"
                              : "closed");
     put_text_or_null(page, "time", runs ? o->time : "");
+    put_text_or_null(page, "database", runs ? o->database : "");
     if (row != NULL) {
         put_text(page, "bin_dir", agent->config.pg_bin);
     } else if (runs) {
@@ -117,7 +120,7 @@ describe(const struct agent *agent)
 
 /* WAL that ends before the time is whole only if it reaches the primary's present position. */
 static void
-start(struct agent *agent, const char *time, json_int_t idle_s)
+start(struct agent *agent, const json_t *body, json_int_t idle_s)
 {
     struct backup_open *o = agent->backup_open;
     const struct api_view view = agent->streams.view(agent);
@@ -125,12 +128,14 @@ start(struct agent *agent, const char *time, json_int_t idle_s)
     char idle[24];
 
     picture_make(&picture, &view);
-    (void)text_copy(o->time, sizeof o->time, time);
+    (void)text_copy(o->time, sizeof o->time, get_text(body, "time"));
+    (void)text_copy(o->database, sizeof o->database, get_text(body, "database"));
     (void)snprintf(idle, sizeof idle, "%lld", (long long)idle_s);
     const struct backup_order order = {
         .verb = "open",
         .argument = idle,
         .target = o->time,
+        .only = o->database,
         .lsn = picture.leader == NULL ? 0 : picture.leader->status.pg.lsn,
         .is_of_open = true};
 
@@ -143,13 +148,22 @@ is_request_to_open(const json_t *body)
 {
     const char *time = get_text(body, "time");
     const json_t *idle = json_object_get(body, "idle_seconds");
+    const size_t database_len = strlen(get_text(body, "database"));
     int64_t at_s = 0;
 
     return strcmp(get_text(body, "action"), "open") == 0 && strlen(time) < TIME_MAX &&
            (strcmp(time, "latest") == 0 || timestamp_parse(time, &at_s) == TIMESTAMP_ZONED) &&
-           json_object_size(body) == (idle == NULL ? 2U : 3U) &&
+           database_len < DATABASE_MAX &&
+           json_object_size(body) == 2U + (idle != NULL) + (database_len != 0) &&
            (idle == NULL ||
             (json_integer_value(idle) >= 1 && json_integer_value(idle) <= IDLE_MAX_S));
+}
+
+static bool
+has_all_of(const struct backup_open *o, const json_t *request)
+{
+    return strcmp(o->time, get_text(request, "time")) == 0 &&
+           (o->database[0] == '\0' || strcmp(o->database, get_text(request, "database")) == 0);
 }
 
 /* False: `refusal` is the answer. A repeated request changes nothing. */
@@ -175,20 +189,22 @@ change(struct agent *agent, const json_t *body, struct api_answer *refusal)
             refusal,
             400,
             "allowed: POST {\"action\": close}, or {\"action\": open, \"time\": latest "
-            "or a time with its zone, \"idle_seconds\": 1 to %d}",
+            "or a time with its zone, \"idle_seconds\": 1 to %d, \"database\": a name}",
             IDLE_MAX_S);
     } else if (is_closing(o)) {
         api_answer_refuse(refusal, 503, REASON_BUSY, "%s still removes the last copy", name);
-    } else if (open_at != NULL && strcmp(open_at, get_text(body, "time")) != 0) {
+    } else if (open_at != NULL && !has_all_of(o, body)) {
         api_answer_refuse(refusal,
                           409,
                           REASON_BACKUPS_OPEN,
-                          "the backups are open on %s at %s; first: hactl backups close",
+                          "the backups are open on %s at %s%s%s; first: hactl backups close",
                           name,
-                          open_at);
+                          open_at,
+                          o->database[0] == '\0' ? "" : ", with only ",
+                          o->database);
     } else {
         if (open_at == NULL) {
-            start(agent, get_text(body, "time"), idle == NULL ? IDLE_S : json_integer_value(idle));
+            start(agent, body, idle == NULL ? IDLE_S : json_integer_value(idle));
         }
         return true;
     }

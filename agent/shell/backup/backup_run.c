@@ -10,21 +10,26 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/api/backup/backup_json.h"
 #include "agent/postgres/backup/pg_backup.h"
 #include "agent/postgres/bootstrap/pg_diverged.h"
 #include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_tool.h"
+#include "agent/shell/settings/document.h"
 #include "base/crc32c.h"
 #include "base/guardian_marks.h"
 #include "base/lsn.h"
 #include "base/names.h"
 #include "base/path.h"
+#include "base/reserve.h"
 #include "base/text.h"
 #include "trust/secrets/key.h"
 #include "trust/secrets/secret_derive.h"
 
 #define SAYS "habackup: "
+#define SPARE_BYTES_MIN (UINT64_C(256) << 20)
+#define SPARE_BALLASTS 4 /* a low disk counts as well again at three */
 #define ROW "{\""
 
 static void
@@ -149,6 +154,18 @@ backup_run_sum(const struct config *config)
     return sum != 0 ? sum : 1;
 }
 
+/* With less free space the live server would begin to save room, or come near being sick. */
+static uint64_t
+spare_bytes(const struct core *core)
+{
+    const uint64_t lean =
+        RESERVE_LEAN(reserve_bytes(core->config.statement_reserve, core->health.host.total_bytes));
+    const uint64_t low = SPARE_BALLASTS * core->config.disk_reserve;
+    const uint64_t bytes = lean > low ? lean : low;
+
+    return bytes > SPARE_BYTES_MIN ? bytes : SPARE_BYTES_MIN;
+}
+
 static int
 start(struct backup_run *run, const struct backup_order *order, struct err *err)
 {
@@ -158,7 +175,8 @@ start(struct backup_run *run, const struct backup_order *order, struct err *err)
     const struct backup_job *job = order->job != NULL ? order->job : &ALONE;
     char drill[BACKUP_DRILL_PATH_MAX];
     char cases[CONFIG_PATH_MAX + 16];
-    char numbers[4][24];
+    char numbers[6][24];
+    struct backup_record record;
     char lsn[LSN_TEXT_MAX];
 
     (order->is_of_open ? backup_run_open_path : backup_run_drill_path)(c, drill);
@@ -172,6 +190,10 @@ start(struct backup_run *run, const struct backup_order *order, struct err *err)
     (void)snprintf(numbers[1], sizeof numbers[1], "%u", (unsigned)c->port_database);
     (void)snprintf(numbers[2], sizeof numbers[2], "%u", (unsigned)c->backup.port);
     (void)snprintf(numbers[3], sizeof numbers[3], "%u", (unsigned)s->timeline);
+    backup_record_read(agent_document(run->agent), &record);
+    (void)snprintf(numbers[4], sizeof numbers[4], "%lld", (long long)record.from_s);
+    (void)snprintf(
+        numbers[5], sizeof numbers[5], "%llu", (unsigned long long)spare_bytes(&run->agent->core));
     /* clang-format off */
     const char *const argv[] = {
         c->backup.program, "--repository", c->backup.repository, "--cluster", numbers[0],
@@ -181,6 +203,9 @@ start(struct backup_run *run, const struct backup_order *order, struct err *err)
         "--timeline", numbers[3], "--lsn", lsn, "--keep", c->backup.plan.keep,
         "--into", drill, "--sql", c->backup.drill_sql, "--cases", cases,
         "--target", order->target != NULL ? order->target : "",
+        "--only", order->only != NULL ? order->only : "", "--spare", numbers[5],
+        "--since", numbers[4], "--doubted", backup_is_doubted(&record) ? "yes" : "",
+        "--dropped", record.drop_mb != 0 ? "yes" : "",
         "--primary", job->primary, "--primary-pgdata", job->pgdata,
         "--primary-run-dir", job->run_dir,
         "--listen", c->listen, "--tls-port", numbers[2], order->verb, order->argument, NULL};

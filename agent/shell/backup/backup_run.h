@@ -31,6 +31,7 @@ struct backup_order {
     const struct backup_job *job; /* where a standby and the primary work together, else NULL */
     uint64_t lsn;
     const char *target; /* may be NULL */
+    const char *only;   /* the one database that is opened; may be NULL */
     bool is_of_open;    /* it works in backup_run_open_path(), not in the drill's directory */
     void (*on_row)(struct agent *agent); /* after each line of JSON; may be NULL */
 };

@@ -81,7 +81,7 @@ after_first_backup(void **state)
         core.peers[i].status.level_highest = LEVEL_CURRENT;
     }
     memset(&record, 0, sizeof record);
-    me = (struct backup_primary){&PLAN, "/backups", "/data", "/run", false};
+    me = (struct backup_primary){&PLAN, "/backups", "/data", "/run", false, 0};
     assert_int_equal(lead(3 * HOUR_S), BACKUP_INIT);
     assert_true(runs_on_primary());
     finish(3 * HOUR_S, BACKUP_DONE);

@@ -90,7 +90,7 @@ wait_for_end(struct change *ch, int64_t number)
 static enum exit_status
 begin(struct change *ch, const char *action, int64_t *number)
 {
-    json_t *body = json_pack("{s:s}", "action", action);
+    json_t *body = json_pack("{s:s, s:s*}", "action", action, "node", ch->context->options.node);
     json_t *reply = NULL;
     enum exit_status status;
 
@@ -169,6 +169,32 @@ enum exit_status
 verb_backup(struct context *c)
 {
     return run_job(c, c->options.is_full ? "full" : "incr", "backup");
+}
+
+static enum exit_status
+drop_wal(struct context *c)
+{
+    struct change ch;
+    enum exit_status status = change_init(&ch, c);
+
+    if (status != EXIT_YES) {
+        return status;
+    }
+    if (!c->options.is_forced) {
+        ch.reason = REASON_NEEDS_FORCE;
+        return change_fail(&ch,
+                           EXIT_REFUSED,
+                           "without the WAL that waits, no time between the repository's failure "
+                           "and the next backup can ever be restored; add --force");
+    }
+    json_t *body = json_pack("{s:s, s:b}", "action", "drop-wal", "force", true);
+
+    status = change_post(&ch, PATH, body);
+    json_decref(body);
+    return change_report(
+        &ch,
+        status,
+        "The WAL that waits is given up. A backup begins when the repository works again");
 }
 
 static void
@@ -250,9 +276,10 @@ are_options_right(const struct options *o, const char *word)
     const bool is_open = strcmp(word, "open") == 0;
 
     return (o->open.time != NULL) == is_open && (o->open.idle_ms == 0 || is_open) &&
-           (o->node == NULL || is_open || strcmp(word, "close") == 0) &&
+           (o->node == NULL || is_open || strcmp(word, "close") == 0 ||
+            strcmp(word, "drill") == 0) &&
            (strcmp(word, "dump") == 0 ||
-            (o->uri.database == NULL && o->open.n_tables == 0 && !o->open.is_custom));
+            ((o->uri.database == NULL || is_open) && o->open.n_tables == 0 && !o->open.is_custom));
 }
 
 enum exit_status
@@ -263,7 +290,8 @@ verb_backups(struct context *c)
     static const struct {
         const char *word;
         enum exit_status (*run)(struct context *c);
-    } OTHERS[] = {{"open", open_backups}, {"dump", open_dump}, {"close", open_close}};
+    } OTHERS[] = {
+        {"open", open_backups}, {"dump", open_dump}, {"close", open_close}, {"drop-wal", drop_wal}};
     const char *word = c->options.n_words == 0 ? "" : c->options.words[0];
     const bool is_right = are_options_right(&c->options, word);
 
@@ -280,10 +308,11 @@ verb_backups(struct context *c)
             return OTHERS[i].run(c);
         }
     }
-    (void)fputs("hactl: usage: hactl backups [verify|drill|init|cancel]\n"
-                "       hactl backups open --time TIME [--idle SECONDS] [--node NODE]\n"
-                "       hactl backups dump [--dbname NAME] [--table NAME]... [--format custom]\n"
-                "       hactl backups close [--node NODE]\n",
-                c->err);
+    (void)fputs(
+        "hactl: usage: hactl backups [verify|drill [--node NODE]|init|cancel|drop-wal --force]\n"
+        "       hactl backups open --time TIME [--dbname NAME] [--idle SECONDS] [--node NODE]\n"
+        "       hactl backups dump [--dbname NAME] [--table NAME]... [--format custom]\n"
+        "       hactl backups close [--node NODE]\n",
+        c->err);
     return EXIT_USAGE;
 }

@@ -176,10 +176,20 @@ run(const struct context *c, const json_t *copy, const struct words *argv, struc
 enum exit_status
 dump_write(struct context *c, const json_t *copy)
 {
+    const char *only = picture_text(copy, "database");
     struct words argv = {0};
     struct err err = {0};
 
+    if (only[0] != '\0' && c->options.uri.database == NULL) {
+        c->options.uri.database = only;
+    }
     environment_login(&c->options.uri);
+    if (only[0] != '\0' && strcmp(only, c->options.uri.database) != 0) {
+        (void)fputs(
+            "hactl: refused: the copy has only another database; first: hactl backups close\n",
+            c->err);
+        return EXIT_REFUSED;
+    }
     add(&argv, picture_text(copy, "bin_dir"), "/pg_dump");
     add(&argv, "--no-password", "");
     add(&argv, "--format=", c->options.open.is_custom ? "custom" : "plain");

@@ -109,6 +109,9 @@ open_backups(struct context *c)
     }
     json_t *body = json_pack("{s:s, s:s}", "action", "open", "time", o->time);
 
+    if (c->options.uri.database != NULL) {
+        (void)json_object_set_new(body, "database", json_string(c->options.uri.database));
+    }
     if (o->idle_ms != 0) {
         (void)json_object_set_new(body, "idle_seconds", json_integer((o->idle_ms + 999) / 1000));
     }

@@ -123,8 +123,7 @@ render_last_drill(const json_t *picture, FILE *to)
         (void)fprintf(to, "restored and drilled %.10s", good);
     }
     if (picture_bool(picture, "backups.drill.is_skipped")) {
-        (void)fprintf(
-            to, " (no room for a drill: %s)", picture_text(picture, "backups.drill.text"));
+        (void)fputs(" (no room for a drill)", to);
     }
 }
 
@@ -162,6 +161,15 @@ render_backups(const json_t *picture, FILE *to)
                       picture_text(b, "job.node"));
     }
     (void)fputc('\n', to);
+    if (picture_text(b, "restorable_from")[0] != 0) {
+        const char *until = picture_text(b, "restorable_until");
+
+        (void)fprintf(to,
+                      "Restorable: from %s to %s%s\n",
+                      picture_text(b, "restorable_from"),
+                      until[0] == 0 ? "now" : "about ",
+                      until);
+    }
 }
 
 /* ---- where a major upgrade stands, and what an operator can do next ---- */
