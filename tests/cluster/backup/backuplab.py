@@ -1,5 +1,6 @@
 """What the cases of backups get: a cluster with a repository, and questions about both."""
 import glob
+import hashlib
 import json
 import os
 import shutil
@@ -7,7 +8,7 @@ import shutil
 import clusters
 import lab as labs
 import template
-from harness import check, wait_for
+from harness import Skip, check, wait_for
 
 # pgBackRest copies files in processes that it starts by its name. So a real backup stands
 # still, after it has begun, for as long as a file exists.
@@ -17,6 +18,7 @@ case "$*" in *backup:local*)
 esac
 exec -a pgbackrest {real} "$@"
 """
+TRIXIE_PGBACKREST = "/opt/trixie/pgbackrest"  # tools/dev/debian13.py
 HOOK = """#!/bin/sh
 case $1 in backup_*) {{ cat; echo; }} >>{dir}/events; esac
 """
@@ -42,12 +44,44 @@ class Run(clusters.Run):
         self.repository = directory(f"{self.dir}/repository")
         self.notes_dir = directory(f"{self.dir}/notes")
         self.lab = None
+        self.pgbackrest = os.environ.get("HAWSER_PGBACKREST") or shutil.which("pgbackrest")
+        self.mounts = []
+
+    def close(self, *args, **more):
+        for path in self.mounts:
+            labs.run("umount", "--lazy", path, check=False)
+        return super().close(*args, **more)
+
+    def mount(self, path, options):
+        """A tmpfs, for the nodes that start afterwards."""
+        labs.run("mount", "-t", "tmpfs", "-o", options, "tmpfs", path)
+        self.mounts.append(path)
+        return path
+
+    def use_trixie_pgbackrest(self):
+        """What an image has that could not get a later one."""
+        if not os.path.exists(TRIXIE_PGBACKREST):
+            raise Skip("this system has only one pgBackRest")
+        self.pgbackrest = TRIXIE_PGBACKREST
+
+    def has_pgbackrest(self, minor):
+        return int(labs.run(self.pgbackrest, "version").stdout.split(".")[1]) >= minor
+
+    def habackup(self, text, *args, status=0):
+        """As in a container of its own. -> its standard output"""
+        path = os.path.join(os.path.dirname(self.lab.hactl_path), "../habackup/habackup")
+        done = labs.run("runuser", "-u", "postgres", "--", "env", f"PATH={self.lab.env['PATH']}",
+                        path, "--repository", self.repository, "--bin-dir", labs.BIN, *args,
+                        cwd="/", check=False)
+        check(done.returncode == status and text in done.stderr.splitlines()[-1],
+              f"habackup {args} ends with {done.returncode}: {done.stderr}")
+        return done.stdout.strip()
 
     def backed_up(self, nodes=3, start=True, witnesses=0, **env):
         """A cluster that has made its first backup by itself."""
         program(f"{self.dir}/hooks/note", HOOK.format(dir=self.notes_dir))
         program(f"{self.dir}/gate/pgbackrest",
-                GATE.format(dir=self.notes_dir, real=shutil.which("pgbackrest")))
+                GATE.format(dir=self.notes_dir, real=self.pgbackrest))
         self.lab = self.cluster(nodes, failover="auto", lease_ms=4000, start=False,
                                 witnesses=witnesses, env={
             "HA_BACKUP": self.repository, "HA_HOOKS": f"{self.dir}/hooks", "HA_LOG_LEVEL": "info",
@@ -162,3 +196,42 @@ def metric(node, name, kind):
     if not found:
         raise labs.NoAnswer(f"{node.name} has no metric {name}")
     return int(found[0].split()[-1])
+
+
+def edit_backup_list(repository, edit):
+    """`edit` maps {label: its JSON} to another such. pgBackRest checks the SHA-1 of its list."""
+    path = glob.glob(f"{repository}/backup/*/backup.info")[0]
+    sections = {}
+    with open(path, encoding="ascii") as f:
+        for line in f.read().splitlines():
+            if line.startswith("["):
+                section = sections.setdefault(line[1:-1], {})
+            elif line and not line.startswith("backrest-checksum"):
+                section.update([line.split("=", 1)])
+    sections["backup:current"] = edit(sections["backup:current"])
+    whole = ",".join(json.dumps(name) + ":{" + ",".join(f'"{k}":{v}' for k, v in rows.items()) + "}"
+                     for name, rows in sections.items())
+    checksum = hashlib.sha1(f"{{{whole}}}".encode()).hexdigest()
+    with open(path, "w", encoding="ascii") as f:
+        for name, rows in sections.items():
+            f.write(f"[{name}]\n" + "".join(f"{k}={v}\n" for k, v in rows.items()) + "\n")
+        f.write(f'[backrest]\nbackrest-checksum="{checksum}"\n')
+
+
+def leave_free(mount, n_bytes):
+    labs.run("mount", "-o", f"remount,size={shutil.disk_usage(mount).used + n_bytes}", mount)
+
+
+def add_noise(node, megabytes, database="postgres"):
+    """Rows that do not compress."""
+    node.sql("CREATE TABLE IF NOT EXISTS noise (b bytea)", "CREATE EXTENSION IF NOT EXISTS pgcrypto",
+             "INSERT INTO noise SELECT gen_random_bytes(1000)"
+             f" FROM generate_series(1, {int(megabytes * 1000)})", database=database, seconds=300)
+
+
+def add_pages(node, megabytes, database):
+    """One short row on each page: the files get their size with little WAL."""
+    node.sql("CREATE TABLE IF NOT EXISTS pages (i int, t text)"
+             " WITH (fillfactor = 10, autovacuum_enabled = off)",
+             f"INSERT INTO pages SELECT generate_series(1, {megabytes * 128}), repeat('x', 420)",
+             database=database, seconds=900)

@@ -25,7 +25,7 @@ def a_hole_and_a_lost_repository_are_reported(run):
     run.says(f"before that the archive lacks {hole}", "backups", "verify")
 
     os.rename(run.repository, f"{run.dir}/gone")
-    run.says("failed: backup by n1: pgbackrest", "backup", status=1)
+    run.says(f"{run.repository} lacks this cluster's files", "backup", status=1)
     check(not os.path.exists(run.repository), "a new repository was made without a question")
     events = wait_for("the hook", lambda: run.events("backup_failed")[2:] and
                       run.events("backup_failed"))

@@ -180,8 +180,8 @@ def a_copy_is_refused_early_and_removes_itself(run):
     says(n1, "no backups are open", "hactl backups close", status=4)
     run.says("--node", "backups", "open", "--time", "latest", status=2)
     place = f"{n1.dir}/data/state/hawser-open"
-    n1.exec("mount", "-t", "tmpfs", "-o", "size=500m,mode=777", "tmpfs", place)
-    says(n1, "HA_BACKUP_DRILL_DIR has 500 MB", "hactl backups open --time latest", status=4)
+    n1.exec("mount", "-t", "tmpfs", "-o", "size=200m,mode=777", "tmpfs", place)
+    says(n1, "HA_BACKUP_DRILL_DIR has 200 MB", "hactl backups open --time latest", status=4)
     n1.exec("umount", place)
 
     time.sleep(1)  # that time may be the next second

@@ -39,11 +39,11 @@ def the_first_backup_is_drilled_by_itself_if_there_is_room(run):
     lab = run.backed_up(nodes=1, start=False, HA_BACKUP_DRILL_EVERY="", HA_BACKUP_DRILL_DIR=room)
     n1 = lab.nodes[0]
     n1.power_on()
-    n1.exec("mount", "-t", "tmpfs", "-o", "size=500m", "tmpfs", room)
+    n1.exec("mount", "-t", "tmpfs", "-o", "size=200m", "tmpfs", room)
     run.start()
-    run.wait_status("none was ever restored (no room for a drill: it needs")
-    check("Warning:" not in run.says("Backup:", "status", status=None), "the status warns")
-    check(doctor_of_backups(run)["verdict"] == "note", doctor_of_backups(run))
+    run.wait_status("none was ever restored (no room for a drill)")
+    run.wait_status("The backups are not proven")
+    check(doctor_of_backups(run)["verdict"] != "ok", doctor_of_backups(run))
     check(run.says("it needs", "backups", "drill", status=1).count("The drill has failed") == 1,
           "no verdict")
 
