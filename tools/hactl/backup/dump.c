@@ -212,10 +212,20 @@ run(const struct context *c, const json_t *copy, const struct words *options, st
 enum exit_status
 dump_write(struct context *c, const json_t *copy)
 {
+    const char *only = picture_text(copy, "database");
     struct words argv = {0};
     struct err err = {0};
 
+    if (only[0] != '\0' && c->options.uri.database == NULL) {
+        c->options.uri.database = only;
+    }
     environment_login(&c->options.uri);
+    if (only[0] != '\0' && strcmp(only, c->options.uri.database) != 0) {
+        (void)fputs(
+            "hactl: refused: the copy has only another database; first: hactl backups close\n",
+            c->err);
+        return EXIT_REFUSED;
+    }
     add(&argv, "--format=", c->options.open.is_custom ? "custom" : "plain");
     const enum exit_status status = add_tables(&c->options, copy, &argv, &err) != HA_OK
                                         ? EXIT_REFUSED
