@@ -132,7 +132,8 @@ add_gateway(const struct deployment *d, json_t *stack, const char *kind)
         add_port(service,
                  get_or_preset("PGBOUNCER_SESSION_PORT"),
                  get_or("PGBOUNCER_PUBLISH_MODE", "ingress"));
-    } else if (d->n_pgpools > 1 && !same(picture_text(service, "deploy.mode"), "global")) {
+    } else if (d->n_pgpools > 1 && !local_is_on(d) &&
+               !same(picture_text(service, "deploy.mode"), "global")) {
         put(mapping_at(service, "deploy"), "replicas", format("%zu", d->n_pgpools));
         (void)json_object_set_new(
             mapping_at(service, "deploy.placement"), "max_replicas_per_node", json_integer(1));
@@ -202,15 +203,22 @@ add_other_generations(const struct deployment *d, json_t *stack, const char *ser
 
 /* A directory has the same path in a task as on its node. */
 static void
-add_repository(const struct deployment *d, json_t *database, const char *path, bool is_read_only)
+add_directory(json_t *database, const char *path, bool is_read_only)
 {
     json_t *entry = json_pack("{s:s, s:b}", "type", "bind", "read_only", is_read_only);
 
-    if (*path == '/' &&
-        !names_contain("azure gcs sftp", fact(d->extras, "PGBACKREST_REPO1_TYPE"))) {
+    if (*path == '/') {
         put(entry, "source", path);
         put(entry, "target", path);
         (void)json_array_append_new(list_at(database, "volumes"), entry);
+    }
+}
+
+static void
+add_repository(const struct deployment *d, json_t *database, const char *path, bool is_read_only)
+{
+    if (!names_contain("azure gcs sftp", fact(d->extras, "PGBACKREST_REPO1_TYPE"))) {
+        add_directory(database, path, is_read_only);
     }
 }
 
@@ -222,6 +230,18 @@ add_database(const struct deployment *d, json_t *stack)
     if (is_set("HAWSER_VOLUME")) {
         put(mapping_at(stack, "volumes.database"), "name", volume_name());
     }
+    if (d->has_witness && *restore_suffix() != '\0') {
+        put(mapping_at(stack, "volumes.witness"),
+            "name",
+            of_stack(format("witness%s", restore_suffix())));
+    }
+    /* So the deployment after a restore takes these away without a restart. */
+    if (is_set("restore_to") || json_object_get(below(service_of(d, "database"), "Spec.Labels"),
+                                                "hawser.HA_RESTORE_FROM") != NULL) {
+        for (char **name = items(RESTORE_VARIABLES); *name != NULL; name++) {
+            add_live_variable(database, *name, get(*name));
+        }
+    }
     if (is_set("HAWSER_MEMORY")) {
         put(mapping_at(database, "deploy.resources.limits"),
             "memory",
@@ -230,6 +250,7 @@ add_database(const struct deployment *d, json_t *stack)
     if (is_set("HA_BACKUP")) {
         add_port(database, get_or("HA_BACKUP_PORT", "8432"), "host");
         add_repository(d, database, get("HA_BACKUP"), false);
+        add_directory(database, get("HA_BACKUP_DRILL_DIR"), false);
     }
     if (!is("HA_RESTORE_FROM", get("HA_BACKUP"))) {
         add_repository(d, database, get("HA_RESTORE_FROM"), true);
@@ -272,6 +293,9 @@ stack_make(const struct deployment *d)
         if (is_set("HAWSER_LOG_SIZE")) {
             bound_log(service_in(stack, *name));
         }
+    }
+    if (local_is_on(d)) {
+        local_add(stack);
     }
     return stack;
 }
