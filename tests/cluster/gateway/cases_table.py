@@ -13,9 +13,10 @@ import psycopg
 from cases_hold import start
 from cases_pgpool import deafen, hear
 from cases_ports import connect, visit, where
-from gatewaylab import freeze, others, sharing_one
+from gatewaylab import claim, freeze, new_lab, others, sharing_one
 from gateways import PCP, PCP_PORT, PCP_USER, PORT, labs
-from harness import check, only_full
+from harness import check, only_full, scenario
+import members
 import pcp_session
 import polling
 import rest
@@ -388,3 +389,38 @@ def without_a_primary_a_login_ends_after_its_wait_and_learns_why(_run, lab):
         g.wait_well()
     lab.hactl("resume", check=True)
     old.start()
+
+
+@sharing
+def a_login_at_a_frozen_primary_ends_also_where_no_majority_is_left(_run, lab):
+    """Only Raft's leader can have the port closed."""
+    g, old = ready(lab)
+    frozen = old, others(lab, old)[0]
+    with restarted(g, HA_WAIT_MS=2000):
+        for node in frozen:
+            freeze(node)
+        said = visit(g, PORT, sslmode="require")
+        check("no primary now" in said, said)
+    for node in frozen:
+        freeze(node, signal.SIGCONT)
+    ready(lab)
+
+
+@scenario
+def a_member_that_joins_can_stand_for_node_0(run):
+    claim(None)
+    lab = new_lab(run, nodes=2, lease_ms=6000)
+    run.labs.append(lab)
+    lab.up()
+    (first, second), g = lab.nodes, lab.gateways[0]
+    lab.first = [first]
+    members.redeploy(lab, [first])
+    members.wait_members(lab, [first])
+    g.start()
+    labs.wait_for("one node", lambda: g.nodes() == {first.ip: ("up", "primary")})
+    members.redeploy(lab, lab.nodes)
+    members.wait_members(lab, lab.nodes)
+    ready_off_node_0(lab)
+    said = g.sql("SELECT host(inet_server_addr()), count(*) FROM pg_stat_activity "
+                 f"WHERE client_addr = '{g.ip}' AND usename = current_user")
+    check(said == f"{second.ip}|1", f"the server, and the session's connections: {said}")

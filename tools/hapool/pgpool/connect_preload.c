@@ -58,7 +58,8 @@ begin_connection(int fd, const struct table *table, uint32_t node)
     return is_begun;
 }
 
-/* A server that has accepted the connection may only be slow, and has time while it is in use. */
+/* A server that has accepted the connection may only be slow. It has time for as long as the agents
+ * name a primary. */
 static bool
 await_tls_answer(int fd, int64_t until)
 {
@@ -67,7 +68,7 @@ await_tls_answer(int fd, int64_t until)
     char answer;
 
     while (is_sent && !admission_is_astray() &&
-           !(admission_page()->is_closed && preload_now_ms() >= until)) {
+           (admission_page()->table.writer != 0 || preload_now_ms() < until)) {
         if (admission_poll(frontend.fd, fd, POLLIN, LOOK_MS) != 0) {
             return recv(fd, &answer, 1, MSG_PEEK) == 1 && !admission_is_astray();
         }
