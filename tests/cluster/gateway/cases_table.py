@@ -420,7 +420,9 @@ def a_member_that_joins_can_stand_for_node_0(run):
     labs.wait_for("one node", lambda: g.nodes() == {first.ip: ("up", "primary")})
     members.redeploy(lab, lab.nodes)
     members.wait_members(lab, lab.nodes)
-    ready_off_node_0(lab)
+    lab.wait_healthy()
+    lab.hactl("switchover", second.ip, check=True)
+    g.wait_right()
     said = g.sql("SELECT host(inet_server_addr()), count(*) FROM pg_stat_activity "
                  f"WHERE client_addr = '{g.ip}' AND usename = current_user")
     check(said == f"{second.ip}|1", f"the server, and the session's connections: {said}")
