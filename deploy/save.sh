@@ -74,7 +74,8 @@ write_saved_file() {
         die "the agents do not show their settings: $(me status)"
     (cd "$all" && find . -type f) >"$scratch/contents"
     mv "$scratch/contents" "$all"
-    tar -c -z -C "$all" ./{contents,format,cluster,members,hawser.env,files,secrets,labels,settings} >"$scratch/saved.tar.gz"
+    tar -c -z -C "$all" ./{contents,format,cluster,members,hawser.env,files,secrets,labels,settings} \
+        >"$scratch/saved.tar.gz"
     { cp "$scratch/saved.tar.gz" "$1.part" && sync "$1.part" && mv "$1.part" "$1"; } || die "$1 cannot be written"
     ! grep -qF "$MASK" "$all/settings" || warn "the agents show no secret of a declared setting, so a restore asks" \
         "for these; keep them yourself:"$'\n'"$(grep -F "$MASK" "$all/settings")"
@@ -174,7 +175,8 @@ prepare_restore_from_file() {
     [ -d "$folder" ] || mkdir -m 700 "$folder"
     if has_own_file; then say "${option[env_file]} exists, and stays as it is"; else restore_file "$folder"; fi
     read_files
-    saved_settings=$folder/settings-${option[cluster]:-${option[saved_cluster]}}-$(sha256sum <"$saved/settings" | cut -c 1-8)
+    saved_settings=$folder/settings-${option[cluster]:-${option[saved_cluster]}}
+    saved_settings+=-$(sha256sum <"$saved/settings" | cut -c 1-8)
     [ -e "$saved_settings" ] || { with_new_addresses >"$scratch/settings" && mv "$scratch/settings" "$saved_settings"; }
     refuse_masked_settings
     decide look

@@ -160,7 +160,8 @@ run_in_database() {
     doing ''
     hactl_run=("$1" "/run/hawser/hactl-$$-$RANDOM")
     # shellcheck disable=SC2016 # for the shell in the container
-    docker exec -i "${terminal[@]}" "$1" sh -c 'echo $$ >"$0" && exec hactl "$@"' "${hactl_run[1]}" "${@:2}" || status=$?
+    docker exec -i "${terminal[@]}" "$1" sh -c 'echo $$ >"$0" && exec hactl "$@"' "${hactl_run[1]}" "${@:2}" ||
+        status=$?
     end_hactl
     return "$status"
 }
@@ -168,6 +169,7 @@ run_in_database() {
 end_hactl() {
     # shellcheck disable=SC2016 # the same
     [ ${#hactl_run[@]} -eq 0 ] || docker exec "${hactl_run[0]}" sh -c \
-        'read -r pid <"$0"; rm "$0"; grep -qx hactl "/proc/$pid/comm" && kill "$pid"' "${hactl_run[1]}" 2>/dev/null || true
+        'read -r pid <"$0"; rm "$0"; grep -qx hactl "/proc/$pid/comm" && kill "$pid"' \
+        "${hactl_run[1]}" 2>/dev/null || true
     hactl_run=()
 }

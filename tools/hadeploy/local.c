@@ -29,7 +29,8 @@ local_is_on(const struct deployment *d)
 }
 
 /* Some parsers of URLs refuse an underscore. All names must fit into a certificate, and into one
- * packet of Docker's gossip. The suffix keeps a stack called "shop" out of that top-level domain. */
+ * packet of Docker's gossip. The suffix keeps a stack called "shop" out of that top-level
+ * domain. */
 const char *
 local_network(void)
 {

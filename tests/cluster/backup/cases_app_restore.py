@@ -184,7 +184,7 @@ def an_interrupted_restore_leaves_the_live_database_and_is_repeated(run):
 def a_restore_that_one_member_has_no_room_for_is_refused(run):
     lab = run.backed_up(nodes=2, start=False)
     n1, n2 = lab.nodes
-    n2.on_boot = lambda: n2.exec("mount", "-t", "tmpfs", "-o", "size=300m,mode=755", "tmpfs",
+    n2.on_boot = lambda: n2.exec("mount", "-t", "tmpfs", "-o", "size=345m,mode=755", "tmpfs",
                                  f"{n2.dir}/data")
     for node in lab.nodes:
         node.start()

@@ -43,7 +43,8 @@ static const char LEND_SQL[] =
 static const char PATH_SQL[] =
     "SELECT concat_ws(',', coalesce((SELECT substr(setting, 13) FROM pg_db_role_setting,"
     "   unnest(setconfig) setting, pg_database d WHERE datname = current_database()"
-    "   AND setting LIKE 'search\\_path=_%' AND setdatabase IN (0, d.oid) AND setrole IN (0, datdba)"
+    "   AND setting LIKE 'search\\_path=_%' AND setdatabase IN (0, d.oid)"
+    "   AND setrole IN (0, datdba)"
     "   ORDER BY setrole DESC, setdatabase DESC LIMIT 1), '\"$user\",public'),"
     " string_agg(quote_ident(nspname), ',')) FROM pg_namespace WHERE nspname !~ '^pg_'";
 

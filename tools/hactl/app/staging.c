@@ -16,7 +16,8 @@
 #define MARGIN_BYTES (INT64_C(256) << 20) /* below it, an open copy of the backups ends */
 
 /* clang-format off */
-#define NAME_OF_STAGING "'hawser_loading_' || left(encode(sha256(convert_to($1, 'UTF8')), 'hex'), 12)"
+#define NAME_OF_STAGING \
+    "'hawser_loading_' || left(encode(sha256(convert_to($1, 'UTF8')), 'hex'), 12)"
 #define OF_MODEL " FROM pg_database d WHERE datname = current_database()"
 
 /* The columns of the locale differ between the majors. */

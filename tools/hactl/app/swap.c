@@ -38,7 +38,8 @@ static const char ADVANCE_SQL[] =
 
 static const char MARK_SQL[] =
     "SELECT format('ALTER DATABASE %I RESET hawser.former_name', $1::text),"
-    " (SELECT format('ALTER DATABASE %I SET hawser.former_name = %L', $2::text, $1) WHERE $2 <> '')";
+    " (SELECT format('ALTER DATABASE %I SET hawser.former_name = %L', $2::text, $1)"
+    "  WHERE $2 <> '')";
 /* clang-format on */
 
 struct swap {
