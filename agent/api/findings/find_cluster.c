@@ -204,7 +204,8 @@ find_not_ready(const struct finder *f)
         can_ever_fail_over(f->picture->core)) {
         json_t *finding = finding_add(f, NULL, "NOT READY for a failover: %s", f->readiness->text);
 
-        finding_advise(finding, "Remove what that line names.", "hactl explain");
+        finding_advise(
+            finding, "Remove that cause. This says what each member waits for:", "hactl explain");
         finding_blame(finding, find_missing_voter(f->picture, false));
     }
 }
@@ -214,7 +215,8 @@ find_too_few_members(const struct finder *f)
 {
     if (head_of(f->picture) != NULL && !can_ever_fail_over(f->picture->core)) {
         finding_advise(finding_add(f, NULL, "NOT READY for a failover: %s", f->readiness->text),
-                       "Add members until there are three.",
+                       "Add members until `hactl members` lists three. On a Swarm, put the address "
+                       "into REPLICAS_IP in hawser.env, and deploy.",
                        NULL);
     }
 }
@@ -352,7 +354,8 @@ find_unprotected_commits(const struct finder *f)
         json_t *finding = finding_add(
             f, m->address, "Commits wait for fewer standbys than HA_SYNC_COUNT asks for");
 
-        finding_advise(finding, "Bring a standby back.", NULL);
+        finding_advise(
+            finding, "Bring a standby back; `hactl status` shows which one is away.", NULL);
         finding_blame(finding, find_missing_voter(f->picture, true));
     }
 }
@@ -365,7 +368,8 @@ find_no_backups(const struct finder *f)
     backup_record_read(f->picture->view->document, &record);
     if (record.repository == 0 && f->picture->core->state.cluster_id != 0) {
         finding_advise(finding_add(f, NULL, "No backups: standbys do not replace them"),
-                       "Set HA_BACKUP, unless another tool makes the backups.",
+                       "Set HA_BACKUP to a directory that all machines share, or to an sftp:// or "
+                       "s3:// address, and deploy; unless another tool makes the backups.",
                        NULL);
     }
 }

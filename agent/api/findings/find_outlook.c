@@ -241,7 +241,8 @@ add_counter(const struct finder *f, const char *noun, const struct outlook_count
         c->age * 100 / OUTLOOK_WRAPAROUND_AGE,
         noun);
     say(w->to_do,
-        "End whatever holds back vacuum. Then vacuum the oldest database%s",
+        "If `hactl doctor` names something that holds back vacuum, end that first. Then vacuum the "
+        "oldest database%s",
         c->database[0] != 0 ? ":" : ".");
     if (c->database[0] != 0) {
         say(w->command, "hactl query -d %s -c VACUUM", c->database);
@@ -268,7 +269,8 @@ add_slot(const struct finder *f, const struct outlook_wal *slot)
             : "The slot can fill the disk, unless you set hawser.give_up_slots=on. ");
     if (standby != NULL) {
         say(w->to_do,
-            "Its consumer waits for the standby %s, which lags: repair or stop that standby.",
+            "Its consumer waits for the standby %s, which lags. Look at the disk, load and network "
+            "of that machine; `hactl explain` says what it does.",
             standby->name);
     } else {
         advise_on_slot(w, slot->name, slot->is_active);

@@ -190,7 +190,7 @@ find_rotation(const struct finder *f)
         finding_advise(
             finding_add(
                 f, address_of(f), "Secrets: %s accepts two generations of:%s", name_of(f), names),
-            "Finish the rotation.",
+            "Finish the rotation; on a Swarm, repeat `deploy/hawser rotate NAME`.",
             NULL);
     }
 }

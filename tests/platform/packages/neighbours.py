@@ -99,11 +99,11 @@ class Nas:
         self.node.docker("exec", "-i", "sftp", "tee", "/srv/keeper/.ssh/authorized_keys",
                          input=read(key_path))
 
-    def messages(self):
+    def messages(self, part="message"):
         done = self.lab.client("curl", "-sf", "-m", "5",
                                f"http://{self.node.ip}:8098/{TOPIC}/json?poll=1", check=False)
         if done.returncode == 0:
-            return [json.loads(line)["message"] for line in done.stdout.splitlines()]
+            return [json.loads(line)[part] for line in done.stdout.splitlines()]
         return None
 
 
