@@ -97,6 +97,17 @@ list(const struct catalog *c, struct directory *d, struct err *err)
     return HA_OK;
 }
 
+static bool
+may_be_followed(const struct catalog *c, uint32_t timeline)
+{
+    for (size_t i = 0; i < c->n_history; i++) {
+        if (c->history[i].timeline == timeline) {
+            return true;
+        }
+    }
+    return c->n_history == 0;
+}
+
 int
 archive_load(struct catalog *c, uint64_t from_lsn, uint64_t to_lsn, struct err *err)
 {
@@ -105,7 +116,8 @@ archive_load(struct catalog *c, uint64_t from_lsn, uint64_t to_lsn, struct err *
     for (size_t i = 0; i < archive.n_directories; i++) {
         struct directory *d = &archive.directories[i];
 
-        if (d->upper >= from_lsn >> 32 && d->upper <= to_lsn >> 32) {
+        if (d->upper >= from_lsn >> 32 && d->upper <= to_lsn >> 32 &&
+            may_be_followed(c, d->timeline)) {
             TRY(list(c, d, err));
         }
     }

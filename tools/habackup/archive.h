@@ -14,7 +14,7 @@
 /* The archive of that backup, still without segments. */
 int archive_open(struct catalog *c, const struct catalog_backup *of, struct err *err) HA_MUST_CHECK;
 
-/* Adds at least the segments between those positions. */
+/* Adds at least the segments between those positions; once a history is read, only its own. */
 int
 archive_load(struct catalog *c, uint64_t from_lsn, uint64_t to_lsn, struct err *err) HA_MUST_CHECK;
 

@@ -48,12 +48,14 @@ explain(const struct task *task, enum cause cause, const char *more, struct err 
 int
 backup_push(const struct task *task, struct err *said)
 {
-    if (driver_archive_push(task, said) == HA_OK) {
-        (void)unlink(task->into);
+    const int rc = driver_archive_push(task, said);
+
+    if (rc == HA_OK) {
+        (void)unlink(task->fault);
         return HA_OK;
     }
-    const int rc = explain(task, process_last_cause(), "", said);
-    const int fd = open(task->into, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    (void)explain(task, process_last_cause(), "", said);
+    const int fd = open(task->fault, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 
     if (fd >= 0) {
         (void)small_file_write(fd, said->text, strlen(said->text));
@@ -230,10 +232,15 @@ static int
 fail(const struct task *task, struct err *said)
 {
     const enum cause cause = process_last_cause();
+    char archivers[HA_ERR_TEXT_MAX];
 
+    (void)small_file_read(archivers, sizeof archivers, "%s", task->fault);
     if (cause == CAUSE_FULL ||
         (cause != CAUSE_OFF && task->primary[0] == '\0' && is_on_primary(task))) {
         driver_remove_remains(task);
+    }
+    if (cause == CAUSE_NO_WAL && task->primary[0] == '\0' && archivers[0] != '\0') {
+        return err_set(said, said->code, "%s", archivers);
     }
     if (cause == CAUSE_HUNG_UP && !driver_is_at_least(RECONNECTS_SINCE)) {
         return explain(task,

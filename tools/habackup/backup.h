@@ -12,7 +12,7 @@
 
 #define BACKUP_SUSPECT 3 /* the backup was made, and is no proof of good data */
 
-/* Archives one file. While that fails, the file task->into says why. */
+/* Archives one file. While that fails, the file task->fault says why. */
 int backup_push(const struct task *task, struct err *said) HA_MUST_CHECK;
 
 /* Into each repository. Returns BACKUP_SUSPECT too. */

@@ -32,6 +32,10 @@ static const struct {
     {CAUSE_NO_RIGHTS, "Permission denied", "/archive/"},
     {CAUSE_NO_RIGHTS, "Permission denied", "/backup/"},
     {CAUSE_NO_RIGHTS, "Read-only file system", ""},
+    {CAUSE_UNKNOWN,   "unable to write '", "libssh2"},
+    {CAUSE_UNKNOWN,   "unable to write '", "Input/output error"},
+    {CAUSE_UNKNOWN,   "unable to write '", "Stale file handle"},
+    {CAUSE_FULL,      "unable to write '", ""}, /* a short write, with an earlier call's errno */
     {CAUSE_EMPTY,     "FileMissingError", "unable to load info file"},
     {CAUSE_NO_WAL,    "was not archived before", ""},
     /* clang-format on */

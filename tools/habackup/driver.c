@@ -87,9 +87,11 @@ int
 driver_archive_push(const struct task *task, struct err *err)
 {
     const char *const argv[] = {TOOL, "archive-push", task->arguments[0], NULL};
+    struct process p;
 
     set_own_directory();
-    return process_run(argv, NULL, err);
+    TRY(process_start(&p, argv, NULL, err));
+    return process_finish(&p, NULL, err) == HA_OK ? HA_OK : p.status;
 }
 
 int
@@ -133,8 +135,8 @@ fetch_archived(const struct task *task)
 void
 driver_fetch_ahead(uint64_t bytes)
 {
-    option_set("ARCHIVE_ASYNC", bytes != 0 ? "y" : "n");
-    if (bytes != 0) {
+    if (bytes != 0 && strcmp(option_get("ARCHIVE_ASYNC"), "n") != 0) {
+        option_set("ARCHIVE_ASYNC", "y");
         option_set("ARCHIVE_GET_QUEUE_MAX", "%llu", (unsigned long long)bytes);
     }
 }
@@ -297,17 +299,19 @@ driver_remove_remains(const struct task *task)
     char from[TASK_PATH_MAX];
     char to[2 * TASK_PATH_MAX];
     const char *const copy[] = {"install", "-D", "-m", "600", from, to, NULL};
-    const char *const argv[] = {TOOL,
-                                "backup",
-                                "--no-online",
-                                "--no-resume",
-                                "--no-expire-auto",
-                                "--type=incr",
-                                "--exclude=global",
-                                "--log-level-stderr=off",
-                                "--pg1-path",
-                                data,
-                                NULL};
+    const char *const argv[] = {
+        TOOL,
+        "backup",
+        "--no-online",
+        "--no-resume",
+        "--no-expire-auto",
+        "--type=incr",
+        "--exclude=global",
+        "--log-level-stderr=off",
+        "--pg2-path=/nonexistent", /* a standby has options of a second server */
+        "--pg1-path",
+        data,
+        NULL};
 
     (void)PATH_FORMAT(data, "%s/no-data", task->run_dir);
     (void)PATH_FORMAT(from, "%s/global/pg_control", task->pgdata);

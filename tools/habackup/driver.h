@@ -18,6 +18,7 @@ int driver_open(const struct task *task, struct err *err) HA_MUST_CHECK;
 /* Whether pgBackRest has the version 2.`minor` or a later one. */
 bool driver_is_at_least(unsigned minor);
 
+/* After a failure of pgBackRest, returns its exit status. */
 int driver_archive_push(const struct task *task, struct err *err) HA_MUST_CHECK;
 
 /* These replace the program, and return only with an error. */
@@ -28,7 +29,7 @@ int driver_serve(const struct task *task, struct err *err) HA_MUST_CHECK;
  * task->pgdata, what the archive lacks comes from that server. Returns the exit status. */
 int driver_fetch(const struct task *task);
 
-/* So much WAL is fetched ahead for the servers that start from now on. */
+/* So much WAL is fetched ahead for the servers that start from now on; 0 changes nothing. */
 void driver_fetch_ahead(uint64_t bytes);
 
 /* Makes the cluster's place in the repository, or adapts it to a new major version. */

@@ -157,7 +157,7 @@ parse(int argc, char **argv, struct task *t)
         {"tls-port", &t->tls_port}, {"cases", &t->cases}, {"sysid", &t->sysid},
         {"history", &t->history}, {"limit", &t->limit}, {"only", &t->only},
         {"spare", &t->spare}, {"chosen", &t->chosen}, {"since", &t->since},
-        {"doubted", &t->doubted}, {"dropped", &t->dropped},
+        {"doubted", &t->doubted}, {"dropped", &t->dropped}, {"fault", &t->fault},
     };
     /* clang-format on */
     struct option options[HA_COUNT_OF(rows) + 1] = {{0}};

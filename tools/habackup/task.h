@@ -30,6 +30,7 @@ struct task {
     const char *sql;      /* drill */
     const char *only;     /* open: the one database */
     const char *spare;    /* drill, open: bytes that stay free for the live server */
+    const char *fault;    /* the file that says why archive-push fails */
     const char *chosen;   /* check: not "" if a person has named the cluster */
 
     /* What the cluster knows of its backups. */

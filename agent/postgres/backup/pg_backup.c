@@ -77,7 +77,7 @@ pg_backup_add_settings(const struct postgres *pg, struct pg_text *text)
     }
     if (pg->backup->cluster[0] != '\0') {
         pg_text_add(&command,
-                    "'%s' --repository=%s --cluster=%s --into='%s/" PG_BACKUP_FAULT_FILE
+                    "'%s' --repository=%s --cluster=%s --fault='%s/" PG_BACKUP_FAULT_FILE
                     "' archive-push %%p # runs pgbackrest",
                     pg->config.backup_program,
                     pg->config.backup_repository,

@@ -175,6 +175,7 @@ start(struct backup_run *run, const struct backup_order *order, struct err *err)
     const struct backup_job *job = order->job != NULL ? order->job : &ALONE;
     char drill[BACKUP_DRILL_PATH_MAX];
     char cases[CONFIG_PATH_MAX + 16];
+    char fault[CONFIG_PATH_MAX + 16];
     char numbers[6][24];
     struct backup_record record;
     char lsn[LSN_TEXT_MAX];
@@ -185,6 +186,7 @@ start(struct backup_run *run, const struct backup_order *order, struct err *err)
         return err->code;
     }
     lsn_format(order->lsn, lsn);
+    (void)PATH_FORMAT(fault, "%s/" PG_BACKUP_FAULT_FILE, c->run_dir);
     (void)PATH_FORMAT(cases, "%s/" PG_DIVERGED_DIR, c->state_dir);
     (void)snprintf(numbers[0], sizeof numbers[0], "%016llx", (unsigned long long)s->cluster_id);
     (void)snprintf(numbers[1], sizeof numbers[1], "%u", (unsigned)c->port_database);
@@ -205,7 +207,7 @@ start(struct backup_run *run, const struct backup_order *order, struct err *err)
         "--target", order->target != NULL ? order->target : "",
         "--only", order->only != NULL ? order->only : "", "--spare", numbers[5],
         "--since", numbers[4], "--doubted", backup_is_doubted(&record) ? "yes" : "",
-        "--dropped", record.drop_mb != 0 ? "yes" : "",
+        "--dropped", record.drop_mb != 0 ? "yes" : "", "--fault", fault,
         "--primary", job->primary, "--primary-pgdata", job->pgdata,
         "--primary-run-dir", job->run_dir,
         "--listen", c->listen, "--tls-port", numbers[2], order->verb, order->argument, NULL};

@@ -46,6 +46,8 @@ function lastGood(result, never) {
 function backups({ backups: b }) {
     return b !== undefined && panel("backups", "Backups", h("dl.rows",
         row("Last good backup", lastGood(b.backup, "none yet")),
+        b.restorable_from && row("Restorable", `from ${b.restorable_from.slice(0, 19)}Z to ${
+            b.restorable_until ? `about ${b.restorable_until.slice(0, 19)}Z` : "now"}`),
         row("Last restored, in a drill", lastGood(b.drill, "never")),
         b.verify && row("Last verified", lastGood(b.verify, "never")),
         b.job.kind && row("Running", `${b.job.kind} on ${b.job.node ?? "no node yet"}`)));

@@ -6,7 +6,7 @@ import os
 import shutil
 
 import clusters
-from advice import follow, wait_finding
+from advice import findings, follow, wait_finding
 from backuplab import add_noise, archive, close_segment, edit_backup_list, leave_free
 from cases_open import MARKS, ask, now, says, typed
 from harness import Skip, check, only_full, scenario, wait_for
@@ -62,7 +62,8 @@ def only_a_new_repository_gets_block_increments(run):
     add_noise(n1, 10)
     n1.sql("VACUUM FREEZE noise")
     n1.stop_agent()
-    n1.start(PGBACKREST_REPO1_BLOCK=None)
+    del run.lab.env["PGBACKREST_REPO1_BLOCK"]
+    n1.start()
     run.lab.wait_primary()
     for is_new in False, True:
         run.hactl(*("backups", "init") if is_new else ("backup", "--full"))
@@ -77,7 +78,7 @@ def only_a_new_repository_gets_block_increments(run):
 
 def gets_out_of_a_full_repository(run):
     run.mount(run.repository, "size=200m,uid=postgres,mode=0700")
-    lab = run.backed_up(nodes=1, **IMPATIENT)
+    lab = run.backed_up(nodes=2, **IMPATIENT)
     n1 = lab.nodes[0]
     run.hactl("backup", "--full")
     good = labels(run)
@@ -85,6 +86,7 @@ def gets_out_of_a_full_repository(run):
     leave_free(run.repository, 2 << 20)
     run.says(f"{run.repository} is full", "backup", "--full", status=1)
     check(stored(run.repository) == good, f"remains are left: {stored(run.repository)}")
+    check("was not archived before" not in n1.log_text(), "the standby's remains held up the WAL")
     archive(n1)
 
     leave_free(run.repository, 0)
@@ -144,7 +146,7 @@ def wal_is_dropped_only_with_consent_and_a_backup_ends_the_hole(run):
     for _ in range(8):
         close_segment(n1)
     finding = wait_finding(lab, "repository_fails")
-    check("drop-wal --force" in finding["to_do"] and "denies access" in finding["text"], finding)
+    check("drop-wal --force" in finding["do"] and "denies access" in finding["text"], finding)
     run.says("needs_force", "backups", "drop-wal", "--json", status=4)
     check(all(len(waiting(n)) >= 8 for n in lab.nodes), "WAL was dropped without consent")
     run.hactl("backups", "drop-wal", "--force")
@@ -152,6 +154,8 @@ def wal_is_dropped_only_with_consent_and_a_backup_ends_the_hole(run):
     later = [close_segment(n1) for _ in range(4)]
     run.hactl("switchover", "n2")
     clusters.wait_settled(lab)
+    wait_for("the new primary to name the repository", lambda: [
+        f["address"] for f in findings(n2, "repository_fails")] == [n2.ip], 90, every=1)
 
     def repair(_):
         os.chmod(run.repository, 0o755)

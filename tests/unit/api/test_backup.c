@@ -246,10 +246,35 @@ a_difference_that_lasts_stops_no_backup(void **state)
     assert_int_equal(lead(DAY_S + 2 * HOUR_S), BACKUP_INCR);
 }
 
+static void
+dropped_wal_ends_the_range_until_a_later_backup(void **state)
+{
+    const struct api_view view = {.core = &core, .now = core.now};
+    struct picture p;
+
+    (void)state;
+    core.state.level = LEVEL_CURRENT;
+    picture_make(&p, &view);
+    assert_int_equal(backup_drop_wal(&p, &record, NULL), HA_EREFUSED);
+    me.stalled_s = MIDNIGHT_S;
+    assert_int_equal(backup_ask(&record, BACKUP_FULL, NULL), HA_OK);
+    assert_int_equal(lead(4 * HOUR_S), BACKUP_FULL);
+    assert_int_equal(backup_drop_wal(&p, &record, NULL), HA_OK);
+    assert_int_equal(lead(4 * HOUR_S), BACKUP_NONE);
+    me.stalled_s = 0;
+    assert_int_equal(lead(5 * HOUR_S), BACKUP_INCR);
+    assert_int_equal(backup_range_end_s(&record), MIDNIGHT_S);
+    backup_note_range(&record, MIDNIGHT_S + 5 * HOUR_S, 0);
+    finish(5 * HOUR_S, BACKUP_DONE);
+    assert_int_equal(lead(5 * HOUR_S), BACKUP_NONE);
+    assert_int_equal(backup_range_end_s(&record), 0);
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(dropped_wal_ends_the_range_until_a_later_backup, after_first_backup),
         cmocka_unit_test_setup(jobs_wait_until_an_update_has_reached_all_members,
                                after_first_backup),
         cmocka_unit_test_setup(an_operators_job_goes_to_a_member_that_is_updated,

@@ -7,11 +7,13 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
 
 #include "tools/habackup/catalog.h"
+#include "tools/habackup/databases.h"
 
 #define BACKUP(label, segment, start, stop, at)                                                    \
     "{\"label\":\"" label "\",\"type\":\"full\",\"database\":{\"id\":1},\"archive\":{\"start\":"   \
@@ -106,10 +108,58 @@ the_newest_backup_before_a_target_is_found_by_time_and_by_lsn(void **state)
     catalog_free(&c);
 }
 
+static void
+descent_is_followed_through_a_major_upgrade(void **state)
+{
+    static const char ALL[] =
+        "[{\"name\":\"grandchild\",\"db\":[{\"system-id\":7}]},"
+        "{\"name\":\"stranger\",\"db\":[{\"system-id\":18446744073709551614}]},"
+        "{\"name\":\"child\",\"db\":[{\"system-id\":18446744073709551615},{\"system-id\":7}]},"
+        "{\"name\":\"own\",\"db\":[{\"system-id\":18446744073709551615}]}]";
+    struct catalog_name *names = NULL;
+
+    (void)state;
+    assert_int_equal(catalog_relatives(ALL, "own", &names), 2);
+    assert_string_equal(names[0].text, "child");
+    assert_string_equal(names[1].text, "grandchild");
+    free(names);
+    assert_int_equal(catalog_relatives("\"system-id\":", "own", &names), 0);
+    free(names);
+}
+
+static void
+a_manifest_gives_the_sizes_of_databases_in_all_tablespaces(void **state)
+{
+    static const char *const LINES[] = {
+        "a=b={\"db-id\":9}={\"db-id\":20,\"db-last-system-id\":1}\n",
+        "dropped={\"db-id\":21}\n",
+        "small={\"db-id\":22}\n",
+        "template1={\"db-id\":1}\n",
+        "pg_data/base/1/PG_VERSION={\"size\":3}\n",
+        "pg_data/base/20/PG_VERSION={\"repo-size\":12,\"size\":3}\n",
+        "pg_data/base/22/PG_VERSION={\"size\":3}\n",
+        "pg_data/base/22={}\n",
+        "pg_tblspc/22/PG_17_202406281/20/5={\"size\":8192}\n"};
+    struct databases d = {0};
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(LINES); i++) {
+        databases_take_line(&d, LINES[i]);
+    }
+    databases_sort(&d);
+    assert_int_equal(d.n, 2);
+    assert_string_equal(d.at[1].name, "a=b={\"db-id\":9}");
+    databases_choose(&d, 0, 1);
+    assert_int_equal(databases_left_out_bytes(&d), 8195);
+    databases_free(&d);
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(descent_is_followed_through_a_major_upgrade),
+        cmocka_unit_test(a_manifest_gives_the_sizes_of_databases_in_all_tablespaces),
         cmocka_unit_test(every_missing_segment_is_named),
         cmocka_unit_test(a_backup_beyond_a_fork_or_the_target_is_never_chosen),
         cmocka_unit_test(the_newest_backup_before_a_target_is_found_by_time_and_by_lsn),
