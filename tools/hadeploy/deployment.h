@@ -108,8 +108,6 @@ const char *node_address(const json_t *node);
 const char *node_name_of(const json_t *node);
 bool node_is_ready(const json_t *node);
 bool node_has_label(const json_t *node, const char *name, const char *value);
-/* Of a size such as 4GB or 512MB. */
-long long bytes_of(const char *size);
 /* The least memory that a database gets, in bytes. */
 long long least_memory(const struct deployment *d);
 /* The addresses in these variables of the file, and of the running stack. */
@@ -213,6 +211,7 @@ long level_of(const struct deployment *d, const char *service);
 bool is_ours(const struct deployment *d, const char *service);
 void check_stack_there(const struct deployment *d);
 void check_gateways(struct deployment *d);
+const char *own_networks(const struct deployment *d);
 void check_networks(const struct deployment *d);
 bool subnet_has_member(const char *subnet);
 
@@ -221,10 +220,19 @@ bool subnet_has_member(const char *subnet);
 void cluster_recall(struct deployment *d);
 void cluster_plan_members(struct deployment *d);
 const char *cluster_leaving(const struct deployment *d);
-void cluster_plan_restore(struct deployment *d);
-void cluster_keep_restore(const struct deployment *d);
+/* Runs the script on each node of a database, with its volume. */
+json_t *cluster_probe_volumes(const struct deployment *d, int seconds, const char *script);
 void cluster_plan_primary(struct deployment *d);
 void cluster_judge(struct deployment *d);
+
+/* ---- restore.c ---- */
+
+#define RESTORE_VARIABLES "HA_RESTORE_FROM HA_RESTORE_TO HA_RESTORE_CLUSTER HA_RESTORE_TIMELINE"
+
+void restore_plan(struct deployment *d);
+void restore_keep(const struct deployment *d);
+/* What a restore has added to the volume's name, or "". */
+const char *restore_suffix(void);
 
 /* ---- job.c ---- */
 
@@ -233,6 +241,20 @@ bool job_has_news(const struct deployment *d);
 bool job_has_declared_primary(const struct deployment *d);
 bool job_is_in_file(const struct deployment *d);
 void job_deploy_apart(const struct deployment *d);
+
+/* ---- local.c ---- */
+
+bool local_is_on(const struct deployment *d);
+const char *local_network(void);
+/* A template, which Swarm fills in for each task. */
+const char *local_host(void);
+bool local_has_gateway(const json_t *node);
+/* The value for PGPOOL_LOCAL. That of the file stays if it tells the nodes apart. */
+int local_choose_position(const struct deployment *d);
+void local_add(json_t *stack);
+/* Whether the deployment turns it on or off, for which Swarm needs a new service. */
+bool local_is_switched(const struct deployment *d);
+void local_check(const struct deployment *d);
 
 /* ---- stack.c ---- */
 
@@ -265,6 +287,8 @@ void verb_rotate(struct deployment *d);
 void verb_add_app(struct deployment *d);
 void verb_admit_apps(struct deployment *d);
 void verb_app_password(struct deployment *d);
+void verb_restore(struct deployment *d);
+void verb_restore_app(struct deployment *d);
 void verb_save(struct deployment *d);
 void verb_list_members(struct deployment *d);
 void verb_first_settings(struct deployment *d);

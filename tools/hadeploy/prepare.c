@@ -15,7 +15,7 @@ keeps_haproxy(const struct deployment *d)
     const json_t *pgpool = swarm_find(d->swarm.services, "Spec.Name", format("%s_pgpool", stack));
 
     return !is_set("gateway") &&
-           (is_set("updates") || names_contain("add_app admit_apps", get("verb"))) &&
+           (is_set("updates") || names_contain("add_app admit_apps restore", get("verb"))) &&
            names_contain(get("services"), format("%s_haproxy", stack)) &&
            below(pgpool, "Spec.Mode.Global") == NULL &&
            picture_int(pgpool, "Spec.Mode.Replicated.Replicas") == 0;
@@ -46,6 +46,7 @@ prepare_variables(struct deployment *d)
     d->kept = keep_settable();
     d->gateways = is("gateway", "both") ? "pgpool pgbouncer" : get("gateway");
     set("STACK", get_or("STACK", "hawser"));
+    set("HOST_FOR_APPLICATIONS", local_is_on(d) ? local_host() : items(d->gateways)[0]);
     d->running = variables_of(service_of(d, "database"));
     set("RUNNING_MEMBERS", listed_in_stack(d, MEMBERS));
     images_name(d);
@@ -75,10 +76,12 @@ count_gateways(struct deployment *d)
 
     EACH(node, d->swarm.nodes)
     {
-        machines = with(machines, " ", format("%s/%s", node_name_of(node), node_address(node)));
+        if (!local_is_on(d) || local_has_gateway(node)) {
+            machines = with(machines, " ", format("%s/%s", node_name_of(node), node_address(node)));
+        }
     }
     d->n_pgpools = strtoul(get_or("PGPOOL_REPLICAS", "1"), NULL, 10);
-    if (is("PGPOOL_DEPLOY_MODE", "global") && !is("gateway", "haproxy")) {
+    if (local_is_on(d) || (is("PGPOOL_DEPLOY_MODE", "global") && !is("gateway", "haproxy"))) {
         d->n_pgpools = count(machines);
     } else if (d->n_pgpools > 1 && d->n_pgpools >= count(machines)) {
         d->n_pgpools = count(machines);
@@ -182,7 +185,7 @@ prepare_deployment(struct deployment *d)
     set("HACTL_PLANNED", "");
     cluster_recall(d);
     cluster_plan_members(d);
-    cluster_plan_restore(d);
+    restore_plan(d);
     find_witness(d);
     for (size_t i = 0; i < d->n_images; i++) {
         choose_image(d, &d->images[i]);
