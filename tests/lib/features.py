@@ -85,7 +85,7 @@ IN_CI = {
                   "gateway switchovers_cost_no_error"],
     "a table from the backups": ["backup a_dropped_table_comes_back_as_the_manual_says"],
     "one database from the backups": ["backup one_database_opens_where_all_do_not_fit"],
-    "one database from the backups": ["backup a_bad_migration_is_undone_in_one_database"],
+    "one database is set back": ["backup a_bad_migration_is_undone_in_one_database"],
     "major upgrade": ["upgrade three_members_are_upgraded_under_a_writer"],
     "second site": ["site sites_change_roles"],
     "the gateway of a second site": [
