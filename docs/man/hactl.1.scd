@@ -578,21 +578,24 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 
 	Example: hactl backup *--full*
 
-*backups* [verify|drill|init|cancel|open|dump|close]
+*backups* [verify|drill|init|cancel|open|dump|close|drop-wal]
 	List the backups. verify compares all checksums and looks for a hole in the WAL of all
 	timelines. drill restores the newest backup next to a member's data, checks it and removes
-	it. init starts again in a repository that was lost. cancel ends the job that runs.
+	it; later drills stay on its *--node*. init starts again in a repository that was lost.
+	cancel ends the job that runs. drop-wal *--force* gives up the WAL that waits for a
+	failing repository.
 
 	open restores the data of *--time* as a read-only server without a port, on the member
-	where it is typed or on *--node*. It waits for as long as that takes, unless *--timeout*
-	is given. dump, typed on that member, writes a database or tables of it to standard
+	where it is typed or on *--node*; with *--dbname* only that database. Only *--timeout*
+	limits the wait. dump, typed on that member, writes a database or tables of it to standard
 	output, and exits with 1 if the dump is not whole. close removes the copy.
 
 	*--node* NODE
 		ask the agent of this member only
 
 	*--time* TIME
-		open: a time with its zone, such as 2027-01-31T14:29:59+01:00, or latest
+		2027-01-31T14:29:59+01:00, '14:30 Europe/Madrid', 'yesterday 9:00', '10 minutes ago' or
+		latest; a time without a zone is local
 
 	*--idle* SECONDS
 		open: remove the copy after so long without a session (default 3600)
@@ -608,6 +611,23 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 		backups also take *--dbname*
 
 	Example: hactl backups drill
+
+*app* restore NAME
+	restore, typed on a member, loads the database as it was at *--time* beside the live one,
+	and swaps their names. Other databases run on. The replaced database is kept until
+	*--finish*. After a failure the live database is whole, and the command can be repeated.
+
+	*--time* TIME
+		2027-01-31T14:29:59+01:00, '14:30 Europe/Madrid', 'yesterday 9:00', '10 minutes ago' or
+		latest; a time without a zone is local
+
+	*--undo*
+		put back the database that was replaced last
+
+	*--finish*
+		drop the replaced databases
+
+	Example: hactl app restore shop *--time* 14:29
 
 *upgrade* [MAJOR]
 	Upgrade PostgreSQL to a later major version, which all members must have installed. Writes
