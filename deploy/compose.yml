@@ -76,7 +76,7 @@ services:
             echo 'export HA_SYNC=$${HA_SYNC:-quorum} HA_SHORT_LEASE_MS=$${HA_SHORT_LEASE_MS:-500}' >starting
             echo 'export HA_STATEMENT_RESERVE=$${HA_STATEMENT_RESERVE:-auto}' >>starting
             echo 'export HA_DIVERGED=$${HA_DIVERGED:-acknowledged}' >>starting
-            echo 'export HA_BACKUP_KEEP=$${HA_BACKUP_KEEP:-7d}' >>starting
+            echo '[ "$$PGBACKREST_REPO1_RETENTION_FULL" ] || export HA_BACKUP_KEEP=$${HA_BACKUP_KEEP:-7d}' >>starting
             sync starting
         fi
         for name in superadmin_pass replication_pass ha_secret observer_secret operator_secret \

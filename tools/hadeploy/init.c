@@ -149,13 +149,14 @@ verb_first_settings(struct deployment *d)
     /* A session costs memory in the gateway and in the server. */
     const long long megabytes = least_memory(d) >> 20;
     const int sessions = megabytes >= 3500 ? 100 : megabytes >= 1750 ? 50 : 32;
+    const bool has_retention = *fact(d->extras, "PGBACKREST_REPO1_RETENTION_FULL") != '\0';
 
     put_line("HA_FAILOVER", get("failover"));
     for (char **line = lines_of(part("starting-settings")->text); *line != NULL; line++) {
         char **row = items(*line);
 
         if (count(*line) > FEWER_VOTERS && names_contain("all swarm", row[0]) &&
-            !same(row[shape], "-")) {
+            !same(row[shape], "-") && !(has_retention && same(row[1], "HA_BACKUP_KEEP"))) {
             put_line(row[1], row[shape]);
         }
     }

@@ -8,7 +8,7 @@ import subprocess
 
 import docker_model
 from docker_model import DESCRIPTION, container_spec
-from harness import ROOT, check
+from harness import ROOT, check, read
 from rotations import MEMBERS, deployed
 
 PATCHED = DESCRIPTION.replace("17.6", "17.7")
@@ -223,7 +223,21 @@ def init_writes_the_members_and_the_starting_settings():
                         "PGPOOL_NUM_INIT_CHILDREN=100\n", "PGPOOL_ENDPOINT_MODE=dnsrr\n")
 
 
-CHECKS = (a_moved_tag_is_rolled_out_and_the_printed_command_goes_back,
+def init_keeps_a_week_unless_the_owner_has_a_retention():
+    for own in "", "PGBACKREST_REPO1_RETENTION_FULL=4\n":
+        with docker_model.Engine(1, has_secrets=False) as swarm:
+            swarm.answer_of_task = lambda service, _: (
+                "failed", "exit (64)") if service["Spec"]["Name"].endswith("_machines") else None
+            file = swarm.dir / "env"
+            file.write_text(read(f"{ROOT}/deploy/hawser.env") + own)
+            done = swarm.run("init", "--backup", "none", "--notify", "none", "--env", file)
+            check(done.returncode == 0 and "HA_SYNC=off" in file.read_text(), done.stderr)
+            if ("HA_BACKUP_KEEP=7d" in file.read_text()) == bool(own):
+                yield file.read_text()
+
+
+CHECKS = (init_keeps_a_week_unless_the_owner_has_a_retention,
+          a_moved_tag_is_rolled_out_and_the_printed_command_goes_back,
           a_node_without_the_new_content_stops_an_update_and_no_emergency,
           a_manager_that_has_lost_an_image_or_missed_an_update_changes_none,
           a_node_that_could_not_take_a_gateway_is_named,
