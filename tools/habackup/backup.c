@@ -198,6 +198,12 @@ choose_blocks(const struct task *task)
     }
     (void)snprintf(name, sizeof name, "REPO%u_BLOCK", repository_number());
     option_set(name, "%s", has_blocks ? "y" : "");
+    /* A file in blocks costs a restore several round trips, and most files are small. pgBackRest
+     * does not document this option, but only warns of a variable that it does not know. */
+    if (has_blocks && repository_option("BLOCK_SIZE_MAP")[0] == '\0') {
+        (void)snprintf(name, sizeof name, "REPO%u_BLOCK_SIZE_MAP", repository_number());
+        option_set(name, "2MiB=16KiB:16MiB=32KiB:256MiB=64KiB");
+    }
     return has_blocks;
 }
 
