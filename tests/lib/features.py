@@ -84,7 +84,7 @@ IN_CI = {
                   "gateway pgbouncer_lets_writers_wait_through_a_failover",
                   "gateway switchovers_cost_no_error"],
     "a table from the backups": ["backup a_dropped_table_comes_back_as_the_manual_says"],
-    "one database from the backups": ["backup one_database_opens_where_all_do_not_fit"],
+    "backups on a cramped disk": ["backup one_database_opens_where_all_do_not_fit"],
     "one database from the backups": ["backup a_bad_migration_is_undone_in_one_database"],
     "major upgrade": ["upgrade three_members_are_upgraded_under_a_writer"],
     "second site": ["site sites_change_roles"],

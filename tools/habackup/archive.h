@@ -1,8 +1,8 @@
 /*
  * archive.h - reads the names in a WAL archive into a catalog, as far as they are needed.
  *
- * Over SFTP each listed file costs a round trip, and two weeks have 20,000. So the archive is listed
- * one directory at a time, each with 4 GB of one timeline. One archive is open at a time.
+ * Over SFTP each listed file costs a round trip, and two weeks have 20,000. So the archive is
+ * listed one directory at a time, each with 4 GB of one timeline. One archive is open at a time.
  */
 #ifndef HA_HABACKUP_ARCHIVE_H
 #define HA_HABACKUP_ARCHIVE_H

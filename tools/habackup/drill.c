@@ -81,7 +81,7 @@ run_turn(const struct task *task, struct plan *p, struct err *said)
     return rc;
 }
 
-/* Chooses the database `first`, and the next ones as far as they fit in `bytes`. Returns how many. */
+/* Chooses the database `first`, and the next ones that fit in `bytes`. Returns how many. */
 static size_t
 choose_turn(struct plan *p, size_t first, uint64_t bytes)
 {

@@ -272,8 +272,8 @@ check_end(const struct plan *p, const struct recovery *r, struct err *err)
     return rc;
 }
 
-/* The backup knows its databases by the names of its own time. HA_EBUSY: the copy lacks the one that
- * has the name now, and p->databases says what to restore instead. */
+/* The backup knows its databases by the names of its own time. HA_EBUSY: the copy lacks the one
+ * that has the name now, and p->databases says what to restore instead. */
 static int
 keep_only_wanted(struct plan *p, const struct recovery *r, struct err *err)
 {

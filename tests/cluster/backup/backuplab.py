@@ -224,7 +224,8 @@ def leave_free(mount, n_bytes):
 
 def add_noise(node, megabytes, database="postgres"):
     """Rows that do not compress."""
-    node.sql("CREATE TABLE IF NOT EXISTS noise (b bytea)", "CREATE EXTENSION IF NOT EXISTS pgcrypto",
+    node.sql("CREATE TABLE IF NOT EXISTS noise (b bytea)",
+             "CREATE EXTENSION IF NOT EXISTS pgcrypto",
              "INSERT INTO noise SELECT gen_random_bytes(1000)"
              f" FROM generate_series(1, {int(megabytes * 1000)})", database=database, seconds=300)
 
