@@ -1,8 +1,8 @@
 /*
  * archive.h - reads the names in a WAL archive into a catalog, as far as they are needed.
  *
- * Over SFTP each listed file costs a round trip, and two weeks have 20,000. So the archive is listed
- * one directory at a time, each with 4 GB of one timeline. One archive is open at a time.
+ * Over SFTP each listed file costs a round trip, and two weeks have 20,000. So the archive is
+ * listed one directory at a time, each with 4 GB of one timeline. One archive is open at a time.
  */
 #ifndef HA_HABACKUP_ARCHIVE_H
 #define HA_HABACKUP_ARCHIVE_H
@@ -14,7 +14,7 @@
 /* The archive of that backup, still without segments. */
 int archive_open(struct catalog *c, const struct catalog_backup *of, struct err *err) HA_MUST_CHECK;
 
-/* Adds at least the segments between those positions. */
+/* Adds at least the segments between those positions; once a history is read, only its own. */
 int
 archive_load(struct catalog *c, uint64_t from_lsn, uint64_t to_lsn, struct err *err) HA_MUST_CHECK;
 
