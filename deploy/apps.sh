@@ -24,7 +24,8 @@ template_of_host() { [[ $HOST_FOR_APPLICATIONS != *'{{'* ]] || echo "$HOST_FOR_A
 create_url_secret() {
     local options=(--label "hawser.url.of=$1")
     [ -z "$(template_of_host)" ] || options+=(--template-driver golang --label "hawser.host=$(template_of_host)")
-    sed "s/@[^:@]*:/@$HOST_FOR_APPLICATIONS:/" | docker secret create "${options[@]}" "${STACK}_url_$1" - >/dev/null
+    sed "s/@[^:@]*:/@$HOST_FOR_APPLICATIONS:/" |
+        docker secret create "${options[@]}" "${STACK}_url_$1" - >/dev/null
 }
 
 url_of() { printf 'postgresql://%s:%s@:%s/%s' "$1" "$2" "$3" "$1"; }

@@ -221,6 +221,7 @@ is_on_primary(const struct task *task)
                                 "-U",
                                 task->user,
                                 "-dpostgres",
+                                "-cSET search_path = pg_catalog",
                                 "-cSELECT pg_catalog.pg_is_in_recovery()",
                                 NULL};
     char *answer = NULL;

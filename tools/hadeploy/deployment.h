@@ -225,7 +225,7 @@ json_t *cluster_probe_volumes(const struct deployment *d, int seconds, const cha
 void cluster_plan_primary(struct deployment *d);
 void cluster_judge(struct deployment *d);
 
-/* ---- restore.c ---- */
+/* ---- restore_plan.c ---- */
 
 #define RESTORE_VARIABLES "HA_RESTORE_FROM HA_RESTORE_TO HA_RESTORE_CLUSTER HA_RESTORE_TIMELINE"
 
@@ -233,6 +233,9 @@ void restore_plan(struct deployment *d);
 void restore_keep(const struct deployment *d);
 /* What a restore has added to the volume's name, or "". */
 const char *restore_suffix(void);
+const char *restore_next_volume(void);
+const char *restore_target(void);
+bool restore_is_under_way(const struct deployment *d);
 
 /* ---- job.c ---- */
 

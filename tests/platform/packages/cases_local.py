@@ -12,7 +12,6 @@ import cases_recipe
 import cases_release
 import engines
 import lab as labs
-import pages
 import shop
 
 # It prints the code of the answer to a request for the resolver's status.
@@ -87,7 +86,7 @@ def unpack_engine(suite, place):
         f"Etc::SourceList={place}/list", "Etc::SourceParts=-", f"State::Lists={place}/lists",
         f"Cache={place}"))]
     labs.run(*apt, "update", "--error-on=any", timeout=300)
-    labs.run(*apt, "download", f"docker.io/{suite}", cwd=place, timeout=300)
+    labs.run(*apt, "download", "-t", suite, "docker.io", cwd=place, timeout=300)
     labs.run("dpkg-deb", "--extract", *glob.glob(f"{place}/*.deb"), place)
     if labs.run(f"{place}/usr/sbin/dockerd", "--version", check=False).returncode != 0:
         raise Missing(f"the engine of {suite} does not run on this machine")

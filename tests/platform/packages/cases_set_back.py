@@ -7,6 +7,7 @@ import time
 from harness import check, only_full
 import cases_first_hour as hour
 import cases_release
+import pages
 import shop
 
 
@@ -16,6 +17,10 @@ def hactl(reader, words):
 
 def posts(reader):
     return hactl(reader, "query -d blog -c 'SELECT sum(n) FROM posts'").split()[1]
+
+
+def command_of_page(reader, moment):
+    return re.sub(r"--time ('.*'|\S+)", f"--time {moment}", reader.next_block("").strip())
 
 
 def make_a_mistake(lab, reader):
@@ -36,7 +41,8 @@ def set_one_database_back(lab, reader, printed, moment):
     other, since = shop.Shop(reader, printed, lab.nodes[2]), time.monotonic()
     hour.refused(reader, "deploy/hawser app restore blog --time '3 weeks ago' --force",
                  "Nothing was changed")
-    hour.at_a_terminal(reader, f"deploy/hawser app restore blog --time {moment}", "y")
+    reader.open("A bad migration", pages.RECOVERY)
+    hour.at_a_terminal(reader, command_of_page(reader, moment).replace("shop", "blog"), "y")
     check(posts(reader) == "7", "the mistake is not undone")
     reader.shell("deploy/hawser app restore blog --undo --force")
     check(posts(reader) == "0", "the former database is not back")
@@ -55,7 +61,8 @@ def set_all_back(lab, reader, moment):
     hour.refused(reader, "deploy/hawser restore --time '3 weeks ago' --force",
                  "nothing was stopped")
     check(hour.tasks(lab.nodes[0], "database") == before, "a refusal has stopped a database")
-    said = reader.shell(f"deploy/hawser restore --time {moment} --force", seconds=1200)
+    reader.open("The whole cluster", pages.RECOVERY)
+    said = reader.shell(command_of_page(reader, moment), seconds=1200)
     shop.wait_whole(reader, 3)
     check(posts(reader) == "7" and hour.RULE in hactl(reader, "settings show"), "rows, or rules")
     check("out of date" in reader.shell("deploy/hawser status"), "the old file is not named")

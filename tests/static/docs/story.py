@@ -12,7 +12,8 @@ from suites import SUITES
 
 FIVE_PAGES = ("docs/install/swarm.md", "docs/guide/applications.md", "docs/guide/maintenance.md",
               "docs/guide/problems.md", "docs/guide/get-data-back.md")
-FIRST_HOUR = ("tests/platform/packages/cases_first_hour.py", "tests/platform/swarm/pages.py")
+FIRST_HOUR = ("tests/platform/packages/cases_first_hour.py", "tests/platform/swarm/pages.py",
+              "tests/platform/packages/cases_set_back.py")
 WORDS_MAX = 4000
 # (page, heading) -> the tests that run its commands, as suite/test.
 PARTS = {

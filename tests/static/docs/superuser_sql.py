@@ -24,7 +24,7 @@ OF_CLIENTS = {
      "SELECT count(client_addr) FROM pg_stat_activity WHERE datname = 'migasfree'"),
 }
 OPENS_SESSION = r'query_(run|connect|log_in)\(|/psql"|exec psql'
-PINS = re.compile(r"search_path ?= ?pg_catalog|session_pin\(")
+PINS = re.compile(r"search_path ?= ?pg_catalog|session_pin\(|is_pinned = true")
 
 
 def git(*args):

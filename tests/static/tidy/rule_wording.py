@@ -15,10 +15,12 @@ SCRIPTS = ("deploy/", "container/", "debian/")
 FOREIGN = {
     'parameter \\"', "shut down", " failed: ", "configuration file", "not empty",  # PostgreSQL
     ", desc: ", "; rels:", ', prefix \\"',  # pg_waldump
-    "status: error",  # pgBackRest
+    "Permission denied",  # the C library
+    "status: error", ": repo",  # pgBackRest
     "PgBouncer ", "not paused", "version ",  # the gateways
 }
 FORMATS = {
+    " ago",  # of a typed time
     " all all ",  # of pg_hba.conf
     "agent ",  # the author "agent ADDRESS" of a version, as the document stores it
     " (rule ",  # how any sentence cites a rule; hactl leaves that out where it shows plain words
