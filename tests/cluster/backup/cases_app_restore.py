@@ -184,12 +184,16 @@ def an_interrupted_restore_leaves_the_live_database_and_is_repeated(run):
 def a_restore_that_one_member_has_no_room_for_is_refused(run):
     lab = run.backed_up(nodes=2, start=False)
     n1, n2 = lab.nodes
-    n2.on_boot = lambda: n2.exec("mount", "-t", "tmpfs", "-o", "size=345m,mode=755", "tmpfs",
+    n2.on_boot = lambda: n2.exec("mount", "-t", "tmpfs", "-o", "size=900m,mode=755", "tmpfs",
                                  f"{n2.dir}/data")
     for node in lab.nodes:
         node.start()
     clusters.wait_settled(lab)
     wait_for("the first backup", run.result, 120, every=0.5)
     n1.sql("CREATE DATABASE shop")
+    wait_for("the replay", lambda: names(n2) == ["shop"])
+    used = int(n2.exec("df", "-m", "--output=used", f"{n2.dir}/data").stdout.split()[-1])
+    n2.exec("mount", "-o", f"remount,size={used + 290}m", f"{n2.dir}/data")
+    wait_for("n1 to know", lambda: any(m["disk_free"] < 500 << 20 for m in n1.status()["members"]))
     says(n1, "n2 has", f"hactl app restore shop --time {now(n1)}", 4)
     check(names(n1) == ["shop"] and not left_over(n1), "a refusal has left something")

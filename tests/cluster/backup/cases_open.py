@@ -35,8 +35,8 @@ def says(node, text, command, status=0):
     return said
 
 
-def ask(node, sql, status=0):
-    return typed(node, f"psql -XAt -h {SOCKET} -U postgres -c {shlex.quote(sql)}", status)
+def ask(node, sql, status=0, **env):
+    return typed(node, f"psql -XAt -h {SOCKET} -U postgres -c {shlex.quote(sql)}", status, **env)
 
 
 def now(node):
@@ -76,8 +76,8 @@ def a_dropped_table_comes_back_as_the_manual_says(run):
     says(n2, f"psql -h {SOCKET}", re.sub(r"2027\S+", moment, opening))
     run.wait_status("backups are open on n2")
     says(n2, "read-only", f"psql -h {SOCKET} -U postgres -c 'SET default_transaction_read_only"
-         " = off' -c 'CREATE TABLE t ()'", status=1)
-    check(ask(n2, "SHOW listen_addresses") == "", "the copy has a port")
+         " = off' -c 'CREATE TABLE t ()' shop", status=1)
+    check(ask(n2, "SHOW listen_addresses", PGDATABASE="shop") == "", "the copy has a port")
     says(n2, "denied", f"/usr/sbin/runuser -u nobody -- psql -h {SOCKET} -U postgres -l", status=2)
     typed(n2, dump)
     check(glob.glob(f"{run.repository}/**", recursive=True) == before, "the repository has changed")

@@ -1,4 +1,5 @@
 """Real applications at the usual port of Pgpool-II, through each kind of planned work."""
+import itertools
 import re
 import signal
 import statistics
@@ -93,18 +94,18 @@ def most_applications_do_not_notice_planned_work(run):
 
 
 def kinds_of_updates(lab, address):
-    turns = list(lab.gateways)
+    turns, updates = list(lab.gateways), itertools.count(1)
 
     def replace(is_local):
+        starts_local = next(updates) >= 3  # that gateway serves from the next update on
         turns.reverse()
         new, old = turns
-        new.stop_agent()
-        new.start(HA_GATEWAY_NAMES=f"tasks.pgpool,{new.name}" if is_local else "pgpool")
         new.wait_right()
         route(lab, address, new)
         name_address(lab, new.ip if is_local else address)
         old.agent.kill(signal.SIGTERM)
         labs.wait_for("the gateway to end", lambda: not old.agent.alive(), 90)
+        old.start(HA_GATEWAY_NAMES=f"tasks.pgpool,{old.name}" if starts_local else "pgpool")
 
     def update_behind_one_address():
         replace(False)

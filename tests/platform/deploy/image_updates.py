@@ -225,13 +225,13 @@ def init_writes_the_members_and_the_starting_settings():
 
 def init_keeps_a_week_unless_the_owner_has_a_retention():
     for own in "", "PGBACKREST_REPO1_RETENTION_FULL=4\n":
-        with docker_model.Engine(1, has_secrets=False) as swarm:
+        with docker_model.Engine(3, has_secrets=False) as swarm:
             swarm.answer_of_task = lambda service, _: (
                 "failed", "exit (64)") if service["Spec"]["Name"].endswith("_machines") else None
             file = swarm.dir / "env"
             file.write_text(read(f"{ROOT}/deploy/hawser.env") + own)
             done = swarm.run("init", "--backup", "none", "--notify", "none", "--env", file)
-            check(done.returncode == 0 and "HA_SYNC=off" in file.read_text(), done.stderr)
+            check(done.returncode == 0 and "HA_SYNC=quorum" in file.read_text(), done.stderr)
             if ("HA_BACKUP_KEEP=7d" in file.read_text()) == bool(own):
                 yield file.read_text()
 

@@ -597,7 +597,7 @@ static const struct {
     {{GOOD, "HA_SYNC=strict", "HA_SYNC_COUNT=0"}, "HA_SYNC_COUNT=0"},
     {{GOOD, "HA_PRIORITY=1001"}, "HA_PRIORITY=1001"},
     {{GOOD, "HA_SYNC=maybe"}, "HA_SYNC=maybe: unknown"},
-    {{GOOD, "HA_MAX_LAG=1TB"}, "HA_MAX_LAG=1TB: not a size; allowed:"},
+    {{GOOD, "HA_MAX_LAG=1XB"}, "HA_MAX_LAG=1XB: not a size; allowed:"},
     {{GOOD, "HA_MAX_LAG=99999999999999GB"}, "HA_MAX_LAG=99999999999999GB: not a size"},
     {{GOOD, "HA_DECLARATION=v2"}, "HA_DECLARATION=v2: not a whole number"},
     {{GOOD, "HA_BOOT_GRACE_MS=1h"}, "HA_BOOT_GRACE_MS=1h: not a whole number"},
