@@ -228,6 +228,7 @@ def init_keeps_a_week_unless_the_owner_has_a_retention():
         with docker_model.Engine(3, has_secrets=False) as swarm:
             swarm.answer_of_task = lambda service, _: (
                 "failed", "exit (64)") if service["Spec"]["Name"].endswith("_machines") else None
+            swarm.state["nodes"][0]["Status"]["Addr"] = "192.0.2.21"  # not the example's
             file = swarm.dir / "env"
             file.write_text(read(f"{ROOT}/deploy/hawser.env") + own)
             done = swarm.run("init", "--backup", "none", "--notify", "none", "--env", file)
