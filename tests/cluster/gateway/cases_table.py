@@ -242,8 +242,8 @@ def a_graceful_command_waits_for_the_sessions_and_a_plain_one_ends_them(_run, la
                 command = THREADS.submit(g.tool, *words)
                 labs.holds_for(f"{words} waits", lambda c=command, s=session:
                                not c.done() and where(s) == primary.ip, 1)
-            check("Successful" in outcome(command).stdout and attached(g) == {lab.nodes[0].ip: role},
-                  f"{words}: {g.nodes()}")
+            check("Successful" in outcome(command).stdout, outcome(command))
+            check(attached(g) == {lab.nodes[0].ip: role}, f"{words}: {g.nodes()}")
             session = connect(g, PORT)
             g.tool("detach_node", "0")
             check(where(session) is None, "a session outlives the detach of its server")
