@@ -214,6 +214,10 @@ add_sizes(struct recovery *r, struct command_line *line, struct err *err)
         add(line, "--checkpoint_completion_target=0");
         add(line, "--wal_keep_size=0");
     }
+    /* Looking a few records ahead fetches dozens of a quiet cluster's segments. */
+    if (r->is_disposable && r->major >= 15) {
+        add(line, "--recovery_prefetch=off");
+    }
     free(text);
     return HA_OK;
 }
