@@ -600,7 +600,7 @@ static const struct {
     {{GOOD, "HA_MAX_LAG=1XB"}, "HA_MAX_LAG=1XB: not a size; allowed:"},
     {{GOOD, "HA_MAX_LAG=99999999999999GB"}, "HA_MAX_LAG=99999999999999GB: not a size"},
     {{GOOD, "HA_DECLARATION=v2"}, "HA_DECLARATION=v2: not a whole number"},
-    {{GOOD, "HA_BOOT_GRACE_MS=1h"}, "HA_BOOT_GRACE_MS=1h: not a whole number"},
+    {{GOOD, "HA_BOOT_GRACE_MS=1x"}, "HA_BOOT_GRACE_MS=1x: not a whole number"},
     {{GOOD, "HA_LOG_LEVEL=all"}, "HA_LOG_LEVEL=all: unknown; allowed: error, warn, info, debug"},
     {{GOOD, "HA_LOG_FORMAT=xml"}, "HA_LOG_FORMAT=xml: unknown; allowed: plain, json"},
     {{GOOD, "HA_HTTP_TLS=yes"}, "HA_HTTP_TLS=yes"},
