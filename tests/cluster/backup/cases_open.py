@@ -176,7 +176,7 @@ def a_copy_is_refused_early_and_removes_itself(run):
     for moment in "2001-01-01T00:00:00Z", "2999-01-01T00:00:00Z":
         said = says(n1, "the backups reach from", f"hactl backups open --time {moment}", status=4)
     first = re.search(r"reach from (\S+)", said)[1]
-    says(n1, "with its zone", "hactl backups open --time '2027-01-31 03:00'", status=2)
+    says(n1, "03:00:00 UTC", "TZ=UTC hactl backups open --time '2001-01-31 03:00'", status=4)
     says(n1, "no backups are open", "hactl backups close", status=4)
     run.says("--node", "backups", "open", "--time", "latest", status=2)
     place = f"{n1.dir}/data/state/hawser-open"

@@ -31,6 +31,11 @@ def big_segments_and_settings_for_clients_break_no_backup_drill_or_restore(run):
     run.wait_status("Restored: ", 120)
     with open(f"{n1.pgdata}/postgresql.auto.conf", encoding="utf-8") as f:
         check("restore_command" not in f.read(), "pgBackRest's recovery settings are left")
+    command, env = n1.psql(10)  # the closing judge logs in as that role
+    options = "-c session_preload_libraries= -c default_transaction_read_only=off " \
+              "-c statement_timeout=0 -c idle_session_timeout=0"
+    subprocess.run([*command, "-c", "ALTER ROLE postgres RESET ALL; ALTER DATABASE postgres "
+                    "RESET ALL"], env=env | {"PGOPTIONS": options}, check=True)
 
 
 @scenario

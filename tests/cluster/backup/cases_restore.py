@@ -205,3 +205,4 @@ def what_the_database_needs_of_its_settings_is_restored_without_them(run):
     lab.wait_primary(seconds=120)
     check(n1.sql(when) == committed != "", f"committed at {committed}, now at {n1.sql(when)!r}")
     check(n1.sql("SELECT count(*) FROM pg_replication_origin_status") == "11", "origins are lost")
+    n1.sql("DROP EVENT TRIGGER refuse")  # the closing judge makes a table

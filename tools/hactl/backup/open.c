@@ -116,7 +116,9 @@ open_backups(struct context *c)
     if (o->idle_ms != 0) {
         (void)json_object_set_new(body, "idle_seconds", json_integer((o->idle_ms + 999) / 1000));
     }
-    (void)fprintf(c->err, "Reading the backups up to %s\n", c->options.typed_time.spoken);
+    if (!c->options.is_json) {
+        (void)fprintf(c->err, "Reading the backups up to %s\n", c->options.typed_time.spoken);
+    }
     status = ask(&ch, body, &page);
     const char *text = picture_text(page, "text");
 
