@@ -25,4 +25,6 @@ def test_it_has_the_versions_of_the_default_image(pytestconfig):
         raise Skip("this run uses only the versions of this machine")
     said = labs.run("sh", "-c", f"{labs.BIN}/postgres -V; pgpool -v 2>&1; pgbouncer -V; "
                     "pgbackrest version; pkg-config --modversion raft").stdout
-    assert re.search(r"\) 17\..* 4\.6\..* 1\.24\..* 2\.55\..*\n0\.22\.", said, re.S), said
+    # The image keeps pgBackRest 2.55 only where container/renew-pgbackrest finds no later one.
+    assert re.search(r"\) 17\..* 4\.6\..* 1\.24\..*Rest 2\.(55|59|[6-9]\d)\..*\n0\.22\.", said,
+                     re.S), said
