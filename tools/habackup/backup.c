@@ -14,6 +14,7 @@
 #include "base/try.h"
 #include "tools/habackup/archive.h"
 #include "tools/habackup/driver.h"
+#include "tools/habackup/live.h"
 #include "tools/habackup/option.h"
 #include "tools/habackup/process.h"
 #include "tools/habackup/repository.h"
@@ -207,27 +208,11 @@ choose_blocks(const struct task *task)
     return has_blocks;
 }
 
-/* A server without a lease answers nobody. */
 static bool
 is_on_primary(const struct task *task)
 {
-    char program[TASK_PATH_MAX];
-    const char *const argv[] = {program,
-                                "-XAtqw",
-                                "-h",
-                                task->run_dir,
-                                "-p",
-                                task->port,
-                                "-U",
-                                task->user,
-                                "-dpostgres",
-                                "-cSET search_path = pg_catalog",
-                                "-cSELECT pg_catalog.pg_is_in_recovery()",
-                                NULL};
-    char *answer = NULL;
-
-    (void)PATH_FORMAT(program, "%s/psql", task->bin_dir);
-    const bool is_so = process_run(argv, &answer, NULL) == HA_OK && answer[0] == 'f';
+    char *answer = live_ask(task, "postgres", "SELECT pg_is_in_recovery()");
+    const bool is_so = answer != NULL && answer[0] == 'f';
 
     free(answer);
     return is_so;

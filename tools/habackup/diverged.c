@@ -11,6 +11,7 @@
 #include "base/path.h"
 #include "tools/habackup/cases.h"
 #include "tools/habackup/driver.h"
+#include "tools/habackup/live.h"
 #include "tools/habackup/process.h"
 #include "tools/habackup/reading.h"
 #include "tools/habackup/session.h"
@@ -40,39 +41,6 @@ print_row(json_t *take_row)
 }
 
 /* ---- show ---- */
-
-/* One value from the member's own server, to be freed; NULL if there is none. A name in
- * PGDATABASE is never taken for a connection string. */
-static char *
-ask(const struct task *task, const char *database, const char *sql)
-{
-    char program[TASK_PATH_MAX];
-    const char *const argv[] = {program,
-                                "-XAtqw",
-                                "-h",
-                                task->run_dir,
-                                "-p",
-                                task->port,
-                                "-U",
-                                task->user,
-                                "-c",
-                                sql,
-                                NULL};
-    struct err err = {0};
-    char *value = NULL;
-
-    (void)PATH_FORMAT(program, "%s/psql", task->bin_dir);
-    REQUIRE(setenv("PGDATABASE", database, 1) == 0 && setenv("PGCLIENTENCODING", "UTF8", 1) == 0 &&
-                setenv("PGCONNECT_TIMEOUT", "2", 1) == 0 &&
-                setenv("PGOPTIONS", "-c search_path=pg_catalog -c statement_timeout=2s", 1) == 0,
-            "there is memory");
-    if (process_run(argv, &value, &err) != HA_OK || strlen(value) < 2) {
-        free(value);
-        return NULL;
-    }
-    value[strlen(value) - 1] = '\0';
-    return value;
-}
 
 /* Names all relations of the database of `first`, which is "TABLESPACE/DATABASE/FILENODE". */
 static void
@@ -104,8 +72,8 @@ name_relations(const struct task *task, json_t *relations, const char *first, js
     (void)fclose(to);
     (void)snprintf(
         question, sizeof question, "SELECT datname FROM pg_database WHERE oid = %lu", oid);
-    char *database = oid == 0 ? strdup("postgres") : ask(task, "postgres", question);
-    char *answer = database == NULL ? NULL : ask(task, database, sql);
+    char *database = oid == 0 ? strdup("postgres") : live_ask(task, "postgres", question);
+    char *answer = database == NULL ? NULL : live_ask(task, database, sql);
     json_t *found = answer == NULL ? NULL : json_loads(answer, 0, NULL);
 
     (void)json_object_update(names, found);
