@@ -50,13 +50,21 @@ create_task_of_subshell() {
     create_task --name "$@"
 }
 
+# $1: a service; $2: when it was made; $3: the seconds that it may take. 0 is for work that grows with the data:
+# only its start has a limit, which may include the pull of an image.
+is_overdue() {
+    ((SECONDS - $2 >= ($3 ? $3 : 300))) || return
+    [[ $3 != 0 || $(ask_docker service ps -f desired-state=running --format '{{.CurrentState}}' "$1") != *Running* ]]
+}
+
 # Prints "state|node|error" for each node, when all tasks have ended or after $2 seconds. $1 names the probe, and
 # the options of its service follow.
 probe_nodes() {
-    local name=${STACK}_check_$$_$1 until=$((SECONDS + $2)) tasks
+    local name=${STACK}_check_$$_$1 begun=$SECONDS tasks is_last=''
     create_task_of_subshell "$name" --mode global "${@:3}" >/dev/null || return
     until tasks=$(ask_docker service ps --no-trunc --format '{{.CurrentState}}|{{.Node}}|{{.Error}}' "$name") &&
-        ! grep -qvE '^(Complete|Failed|Rejected)' <<<"$tasks" || [ "$SECONDS" -ge "$until" ]; do
+        ! grep -qvE '^(Complete|Failed|Rejected)' <<<"$tasks" || [ -n "$is_last" ]; do
+        ! is_overdue "$name" "$begun" "$2" || is_last=1
         sleep 0.2
     done
     sort -u -t '|' -k 2,2 <<<"${tasks:-||}"
@@ -74,12 +82,13 @@ log_of_trial() {
     esac
 }
 
-# Runs one task, and prints why it has failed. The status is 3 if none has run.
+# Runs one task, and prints why it has failed. The status is 3 if none has ended after $2 seconds.
 try_in_task() {
-    local name=${STACK}_check_$$_$1 until=$((SECONDS + TRIAL_SECONDS)) state
-    create_task_of_subshell "$name" --log-driver json-file "${@:2}" >/dev/null || return 1
+    local name=${STACK}_check_$$_$1 begun=$SECONDS state is_last=''
+    create_task_of_subshell "$name" --log-driver json-file "${@:3}" >/dev/null || return 1
     until state=$(ask_docker service ps --no-trunc --format '{{.CurrentState}}: {{.Error}}' "$name") &&
-        [[ $state =~ ^(Complete|Failed|Rejected|Pending.*no\ suitable\ node) ]] || [ "$SECONDS" -ge "$until" ]; do
+        [[ $state =~ ^(Complete|Failed|Rejected|Pending.*no\ suitable\ node) ]] || [ -n "$is_last" ]; do
+        ! is_overdue "$name" "$begun" "$2" || is_last=1
         sleep 0.3
     done
     case $state in

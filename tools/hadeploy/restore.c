@@ -4,7 +4,7 @@
  */
 #include "tools/hadeploy/deployment.h"
 
-#define VOLUME_SECONDS 300
+#define WHILE_IT_RUNS 0 /* in place of seconds, because du reads each file's size */
 /* The answer is 0 for nothing, 3 for data, and 4 for data without room for as many again. */
 #define LOOK_INTO_VOLUME                                                                           \
     "[ -e \"$HA_STATE_DIR/log\" ] || [ -e \"$PGDATA/PG_VERSION\" ] || exit 0\n"                    \
@@ -17,7 +17,7 @@
 static bool
 has_data(const struct deployment *d)
 {
-    const json_t *tasks = cluster_probe_volumes(d, VOLUME_SECONDS, LOOK_INTO_VOLUME);
+    const json_t *tasks = cluster_probe_volumes(d, WHILE_IT_RUNS, LOOK_INTO_VOLUME);
     const char *silent = "";
     bool is_occupied = service_of(d, "database") != NULL;
 
