@@ -342,8 +342,9 @@ find_unprotected_commits(const struct finder *f)
                                    sync_mode_text(s->declaration.sync),
                                    sync_suspended_by(s),
                                    m->name),
-                       "Add a standby; the mode returns by itself when that has caught up.",
-                       NULL);
+                       "Wait: the mode returns by itself when a standby has caught up. If none is "
+                       "being copied, start another member, or add one.",
+                       "hactl status");
     } else if (rule != RULE_NONE) {
         json_t *finding = finding_add(f, m->address, "%s: %s", m->name, rule_text(rule));
 

@@ -295,7 +295,12 @@ find_wrong_gateways(const struct finder *f)
             (void)snprintf(what, sizeof what, ": %s", g->why);
             json_t *finding = add_about(f, g, what);
 
-            finding_advise(finding, rule_to_do(g->rule), "hactl gateway");
+            finding_advise(finding,
+                           *rule_to_do(g->rule) != '\0'
+                               ? rule_to_do(g->rule)
+                               : "This should take seconds. Restart that gateway's container, and "
+                                 "read its log if the finding returns.",
+                           "hactl gateway");
             finding_blame(finding, machine_of(f, g));
         }
     }

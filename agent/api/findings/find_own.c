@@ -129,12 +129,14 @@ find_waiting_restart(const struct finder *f)
     const char *obstacle = f->picture->core->stop.obstacle;
 
     if (why != NULL) {
-        (void)finding_add(f,
-                          address_of(f),
-                          "Restart waits: %s: %s. To wait a minute at most, type there: "
-                          "systemctl restart hawser-agent",
-                          name_of(f),
-                          why);
+        (void)finding_add(
+            f,
+            address_of(f),
+            "Restart waits: %s: %s. It follows by itself when that is cured. To force it, "
+            "which may stop the writes, type on %s: systemctl restart hawser-agent",
+            name_of(f),
+            why,
+            name_of(f));
     }
     if (obstacle != NULL) {
         json_t *finding = finding_add(

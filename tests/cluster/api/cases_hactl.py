@@ -225,7 +225,7 @@ def the_status_shows_a_restart_that_waits(run):
     lab = run.shared()
     node = roles(lab)[1]
     function = re.search(r"^note_wait\(\).*?^}$", read("debian/local/hawser-node"), re.M | re.S)[0]
-    line = f"Restart waits: {node.name}: not in service: 192.0.2.13. To wait a minute at most"
+    line = f"Restart waits: {node.name}: not in service: 192.0.2.13. It follows by itself"
     for then, is_shown in ((":", True), ("touch -d -5min /run/hawser/restart-waits", False),
                            (":", True), ("note_wait ''", False)):
         node.exec("bash", "-ec",
