@@ -11,4 +11,7 @@ void fence_init_admission(void);
 /* Whether gateways log in as that role. The name may be NULL. */
 bool fence_is_gateway_role(const char *name);
 
+/* This session only looks up a verifier for Pgpool-II. */
+bool fence_is_gateway_lookup(void);
+
 #endif

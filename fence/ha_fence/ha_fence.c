@@ -19,6 +19,7 @@
 #include "fence/ha_fence/logins.h"
 #include "fence/ha_fence/newest.h"
 #include "fence/ha_fence/notes.h"
+#include "fence/ha_fence/outdated.h"
 #include "fence/ha_fence/pooling.h"
 #include "fence/ha_fence/refusals.h"
 #include "fence/ha_fence/replicator.h"
@@ -142,6 +143,7 @@ _PG_init(void)
     fence_init_gate();
     fence_init_changes();
     fence_init_admission();
+    fence_init_outdated();
     fence_init_pooling();
     fence_init_refusals();
     fence_init_senders();

@@ -32,6 +32,7 @@
 #include "storage/ipc.h"
 #include "storage/proc.h"
 
+#include "fence/ha_fence/admission.h"
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/replicator.h"
 
@@ -199,11 +200,13 @@ watch_putmessage(char type, const char *body, size_t len)
  * A commit that waits keeps its connection, and a standby needs one to be rewound or copied. So the
  * replication role may take any place, and while commits wait for standbys, other clients leave the
  * last ones free. PostgreSQL looks at its reserve after this hook, in this process alone.
+ *
+ * A gateway's look-up may take any place too, for a moment: its client may be a superuser.
  */
 static void
 keep_places_for_standbys(const Port *port)
 {
-    if (fence_is_replicator()) {
+    if (fence_is_replicator() || fence_is_gateway_lookup()) {
 #if PG_VERSION_NUM >= 160000
         SuperuserReservedConnections = ReservedConnections = 0;
 #else

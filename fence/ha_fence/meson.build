@@ -1,7 +1,7 @@
 # One module per installed server that has its headers: ha_fence_15.so. It is loaded by its path
 # (shared_preload_libraries takes one), so it need not lie in the server's own directory.
 module_sources = files('canary.c', 'changes.c', 'commit.c', 'gate.c', 'ha_fence.c', 'logins.c',
-  'obstacles.c', 'output.c', 'owned.c', 'process.c', 'pulse.c', 'replay.c', 'replicator.c',
+  'obstacles.c', 'outdated.c', 'output.c', 'owned.c', 'process.c', 'pulse.c', 'replay.c', 'replicator.c',
   'standbys.c', 'subscriptions.c', 'settings.c', 'pooled.c', 'worker.c', 'asker.c', 'fresh.c', 'input.c', 'messages.c',
   'newest.c', 'idle_slots.c', 'notes.c', 'admission.c', 'refusals.c', 'pooling.c', 'kept_settings.c',
   'described.c', 'hints.c', 'senders.c', 'imports.c', 'room.c', 'room_files.c',
