@@ -119,6 +119,7 @@ services:
       HA_GATEWAY_NAMES: pgpool,localhost
       PGPOOL_READ_PORT: 9998
       HA_GATEWAY_LOGINS: strict
+      PGPOOL_SCRAM: ${PGPOOL_SCRAM:-all}
     cap_add: [CHOWN, DAC_OVERRIDE, KILL, SETGID, SETUID]
     networks: {members: {ipv4_address: 10.74.20.20}}
     volumes: ["gateway-secrets:/run/secrets:ro"]

@@ -69,6 +69,11 @@ IN_CI = {
     "settings": ["settings a_change_reaches_every_server_by_reload"],
     "Pgpool-II and HAProxy": ["gateway every_role_logs_in_through_pgpool_until_it_is_locked",
                               "gateway a_client_that_leaves_pgpool_at_any_point_frees_its_locks"],
+    "a login at Pgpool-II is a login at PostgreSQL": [
+        "gateway role_changes_and_logins_give_the_servers_verdicts_at_pgpool",
+        "gateway no_pooled_connection_outlives_a_change_of_its_role",
+        "gateway libpq_logs_in_at_pgpool_with_any_password_and_binds_the_channel",
+        "gateway pool_hba_and_pool_passwd_hold_beside_scram_for_all"],
     "sessions pass Pgpool-II by": ["gateway seeded_conversations_get_a_direct_sessions_answers",
                                    "gateway with_balancing_a_failed_commit_is_never_a_success",
                                    "gateway newer_clients_log_in_at_pgpool"],

@@ -246,11 +246,18 @@ add_named_secret(struct deployment *d,
     }
 }
 
+/* PgBouncer always asks the server instead. */
+static bool
+keeps_passwords(const struct deployment *d)
+{
+    return names_contain(d->gateways, "pgpool") && !is("PGPOOL_SCRAM", "all");
+}
+
 /* A file of an earlier release has neither variable, and means all. */
 static const char *
 role_secrets_of_pgpool(const struct deployment *d)
 {
-    return !names_contain(d->gateways, "pgpool")
+    return !keeps_passwords(d)
                ? ""
                : get_or("PGPOOL_ROLE_SECRETS",
                         is("HA_GATEWAY_LOGINS", "strict") ? "" : get("ROLE_SECRETS"));
@@ -277,10 +284,7 @@ additions_find(struct deployment *d)
             (void)mount(d->additions, "pgpool", "secret", *name, format("roles/%s", *name));
         }
     }
-    /* Pgpool-II needs a password for SCRAM; PgBouncer asks the server. */
-    for (char **role = items(applications(d));
-         *role != NULL && names_contain(d->gateways, "pgpool");
-         role++) {
+    for (char **role = items(applications(d)); *role != NULL && keeps_passwords(d); role++) {
         (void)mount(d->additions,
                     "pgpool",
                     "secret",

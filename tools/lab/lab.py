@@ -453,6 +453,8 @@ class Lab:
         starting = shipped.starting(nodes, witnesses) if is_new else {}
         usual_failover = starting.pop("HA_FAILOVER", FAILOVER)
         starting.pop("HA_GATEWAY_LOGINS", None)  # the lab's gateways have it already
+        self.pgpool_starting = {name: starting.pop(name) for name in list(starting)
+                                if name.startswith("PGPOOL_")}
         self.dir = os.path.abspath(directory)
         self.prefix = prefix or own_prefix()
         self.failover = failover or usual_failover

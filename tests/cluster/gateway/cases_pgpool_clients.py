@@ -34,6 +34,7 @@ SUPERUSER = ("postgres", gateways.SUPER)
 DEFAULTS = {"PGPOOL_LOAD_BALANCE": "", "PGPOOL_CONF": "", "PGPOOL_HBA": "", "PGPOOL_DRAIN_MS": "",
             "PGPOOL_USERS_FILE": "", "HA_CLIENT_TLS": "", "HA_ROLE_SECRETS_DIR": "",
             "HAPOOL_PGPOOL": gateways.PGPOOL, "HAPOOL_PRELOAD": "", "PGPOOL_QUEUE_MS": "",
+            "PGPOOL_SCRAM": "",  # cases_scram.py has the logins of a new installation
             "HA_GATEWAY_LOGINS": ""}  # the servers require TLS, and some clients here have none
 ODD = [("app", gateways.APP), ("Mixed Case", " blanks "), ("a:b'c\"d\\e", "TEXTa\\b"),
        ("ñandú", "md5" + "0" * 31), ("x" * 63, "y" * 500), ("all", "AES#=")]

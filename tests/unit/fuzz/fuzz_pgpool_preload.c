@@ -1,8 +1,8 @@
 /*
  * Goal:   whatever a client or a server sends, pgpool_tls.so passes it on unchanged or ends the
- *         process, never shows Pgpool a password without its NUL, and follows a server's messages
- *         alike however they are cut. Only the notices of a server's greeting are dropped, and
- *         Pgpool gets only a startup packet of version 3.0 with a right layout.
+ *         process, and follows a server's messages alike however they are cut. Only the notices of
+ *         a server's greeting are dropped, and Pgpool gets only a startup packet of version 3.0
+ *         with a right layout. fuzz_pgpool_login.c has the library's own logins.
  * Method: the bytes are steps: a letter, a length, and data. The library is linked in, and the test
  *         plays Pgpool above it and OpenSSL below it. meson.build renames dlsym() and exit(), so
  *         that the library calls those of this file.
@@ -25,7 +25,6 @@
     }
 #define STARTUP "\0\0\0\020\0\3\0\0user\0a\0\0"
 #define CANCEL "\0\0\0\020\4\322\026\056pid.key."
-#define ASK_PASSWORD "R\0\0\0\010\0\0\0\3"
 
 const unsigned fuzz_n_random = 2000;
 
@@ -43,9 +42,7 @@ fuzz_seed(unsigned n, uint8_t *out, size_t size)
         const char *bytes;
         size_t len;
     } SEEDS[] = {
-        SEED("C\5R\0\0\0\3c\010p\0\0\0\7pw\0C\5R\0\0\0\012"
-             "C\035R\0\0\0\013r=hapoolx,s=c2FsdA==,i=1"
-             "C\010R\0\0\0\014v=aC\5R\0\0\0\0"),
+        SEED("C\5R\0\0\0\012c\010p\0\0\0\7pw\0C\5R\0\0\0\013C\010R\0\0\0\014v=aC\5R\0\0\0\0"),
         SEED("S\020" STARTUP "S\5E\0\0\0\4S\021Q\0\0\0\020DISCARD ALL\0"
              "s\021C\0\0\0\020DISCARD ALL\0s\6Z\0\0\0\5I"),
         SEED("o\020" CANCEL "o\030\0\0\0\010\4\322\026\060" CANCEL "o\020" STARTUP "c\020" CANCEL),
@@ -144,7 +141,6 @@ accept_client(void)
 {
     side_open(&frontend, -1, client);
     session_begin(LISTENER_TCP);
-    login_begin();
 }
 
 static void
@@ -192,11 +188,7 @@ tell_client(const uint8_t *data, size_t n)
     uint8_t message[UINT8_MAX + 4] = {data[0], 0, 0, (uint8_t)((n + 3) >> 8), (uint8_t)(n + 3)};
 
     memcpy(message + 5, data + 1, n - 1);
-    for (size_t i = 5; i + 3 < n + 4; i++) { /* few iterations of SCRAM, or one input takes hours */
-        if (memcmp(message + i, "i=", 2) == 0) {
-            message[i + 3] = ',';
-        }
-    }
+    n_arriving = 0;
     REQUIRE(SSL_write(client, message, (int)n + 4) == (int)n + 4, "the whole message is taken");
 }
 
@@ -252,20 +244,6 @@ ends_with_early_reset(const uint8_t *data, size_t len, bool is_bytewise)
 }
 
 static void
-log_in_with(const uint8_t *data, size_t len)
-{
-    start_client();
-    if (setjmp(on_exit_called) == 0) {
-        (void)SSL_write(client, ASK_PASSWORD, sizeof ASK_PASSWORD - 1);
-        receive(client, data, len);
-        tell_client((const uint8_t *)"R\0\0\0\0", 5);
-        REQUIRE(len > 5 && preload_number_at(data + 1) < len &&
-                    data[preload_number_at(data + 1)] == 0,
-                "who is let in has sent a whole password");
-    }
-}
-
-static void
 greet_with(const uint8_t *data, size_t len)
 {
     uint8_t got[64];
@@ -300,7 +278,6 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         REQUIRE(ends_with_early_reset(data, len, true) == is_early, "packets do not matter");
         open_with(data, len);
         start_with(data, len);
-        log_in_with(data, len);
         greet_with(data, len);
     }
     return 0;

@@ -15,12 +15,46 @@
 #define ERROR_MAX 512
 
 struct side frontend;
+static unsigned answer_s; /* 0 = no limit */
 
 /* Not an initializer, which would put the buffer into the library's file. */
 __attribute__((constructor)) static void
 begin(void)
 {
+    const char *text = getenv(ANSWER_VARIABLE);
+
     frontend.fd = -1;
+    answer_s = text == NULL ? 0 : (unsigned)strtoul(text, NULL, 10);
+}
+
+/* Whoever waits for the client, Pgpool or OpenSSL or this library, then sees the client leave. */
+static void
+cut_client(int number)
+{
+    const int why = errno;
+
+    (void)number;
+    (void)shutdown(frontend.fd, SHUT_RDWR);
+    errno = why;
+}
+
+/* Pgpool's authentication_timeout ends with the startup packet. Its connection_life_time needs the
+ * alarm back. */
+void
+frontend_limit_wait(bool is_limited)
+{
+    static struct sigaction their_action;
+    static unsigned their_s;
+    static bool was_limited;
+
+    if (is_limited && !was_limited) {
+        their_s = alarm(answer_s);
+        (void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = cut_client}, &their_action);
+    } else if (!is_limited && was_limited) {
+        (void)alarm(their_s);
+        (void)sigaction(SIGALRM, &their_action, NULL);
+    }
+    was_limited = is_limited;
 }
 
 bool
@@ -33,6 +67,7 @@ frontend_open(int fd)
 void
 frontend_close(void)
 {
+    frontend_limit_wait(false);
     watch_end(frontend.fd);
     side_open(&frontend, -1, NULL);
 }

@@ -35,6 +35,15 @@ openssl_pending(const SSL *ssl)
 }
 
 void
+openssl_free(SSL *ssl)
+{
+    static void (*call)(SSL *);
+
+    preload_find("SSL_free", (void *)&call);
+    call(ssl);
+}
+
+void
 side_open(struct side *s, int fd, SSL *ssl)
 {
     /* An unused buffer stays untouched, so an idle child takes no memory for it. */

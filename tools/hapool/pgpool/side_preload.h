@@ -26,10 +26,11 @@ struct side {
     uint8_t buffer[SIDE_BYTES];
 };
 
-/* OpenSSL's own SSL_read(), SSL_write() and SSL_pending(). */
+/* OpenSSL's own SSL_read(), SSL_write(), SSL_pending() and SSL_free(). */
 int openssl_read(SSL *ssl, void *buf, int n);
 int openssl_write(SSL *ssl, const void *buf, int n);
 int openssl_pending(const SSL *ssl);
+void openssl_free(SSL *ssl);
 
 /* Also wipes what an earlier session has left. */
 void side_open(struct side *s, int fd, SSL *ssl);
