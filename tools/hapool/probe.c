@@ -10,6 +10,7 @@
 
 #include "base/system/clock.h"
 #include "base/text.h"
+#include "tools/hapool/copies.h"
 
 #define EVERY_MS 3500 /* an agent keeps a connection for 5 s, and doubts a gateway after 8 s */
 #define LOGIN_EVERY_MS 30000
@@ -53,10 +54,10 @@ tell(struct probe *p, const struct probe_place *place, unsigned sessions_full, b
     }
     text_make_printable(host);
     /* clang-format off */
-    p->call = hapool_agents_tell(place->agents, json_pack("{s:s,s:s,s:s,s:I,s:i,s:b,s:b}",
+    p->call = hapool_agents_tell(place->agents, json_pack("{s:s,s:s,s:s,s:I,s:i,s:b,s:b,s:s}",
         "host", host, "kind", place->driver->name, "why", why, "reign", (json_int_t)p->reached,
         "sessions_full", (int)sessions_full, "has_left", has_left,
-        "awaits_name", place->listing == LISTING_AWAITED));
+        "awaits_name", place->listing == LISTING_AWAITED, "refused_copies", copies_refused()));
     /* clang-format on */
 }
 
@@ -125,16 +126,26 @@ log_in(struct probe *p, const struct probe_place *place)
     }
 }
 
+static bool
+send_question(struct probe *p, const struct probe_place *place)
+{
+    char *text = copies_add_query(
+        p->conn, place->driver->keeps_servers ? QUESTION_IN_TRANSACTION : QUESTION);
+    const bool is_sent = PQsendQuery(p->conn, text) == 1;
+
+    free(text);
+    return is_sent;
+}
+
 static void
 go_on_with_login(struct probe *p, const struct probe_place *place)
 {
     const PostgresPollingStatusType status = PQconnectPoll(p->conn);
-    const char *question = place->driver->keeps_servers ? QUESTION_IN_TRANSACTION : QUESTION;
 
     p->wait.fd = PQsocket(p->conn);
     p->wait.events = status == PGRES_POLLING_WRITING ? POLLOUT : POLLIN;
     if (status == PGRES_POLLING_FAILED ||
-        (status == PGRES_POLLING_OK && PQsendQuery(p->conn, question) != 1)) {
+        (status == PGRES_POLLING_OK && !send_question(p, place))) {
         finish(p, place, PQerrorMessage(p->conn));
     } else if (status == PGRES_POLLING_OK) {
         p->phase = PROBE_ASKS;
@@ -156,11 +167,17 @@ read_answer(struct probe *p, const struct probe_place *place)
             finish(p, place, p->verdict);
             return;
         }
-        if (PQntuples(result) == 1) {
+        if (p->phase == PROBE_ASKS_COPIES) { /* an error here keeps no application out */
+            if (PQresultStatus(result) == PGRES_TUPLES_OK) {
+                copies_take(result);
+                continue;
+            }
+        } else if (PQntuples(result) == 1) {
             const bool is_standby = PQgetvalue(result, 0, 0)[0] == 't';
 
             (void)text_copy(
                 p->verdict, sizeof p->verdict, is_standby ? "it leads to a standby" : "");
+            p->phase = PROBE_ASKS_COPIES;
         } else if (PQresultStatus(result) == PGRES_FATAL_ERROR) {
             (void)text_copy(p->verdict, sizeof p->verdict, PQresultErrorMessage(result));
         }
@@ -234,6 +251,7 @@ probe_follow(struct probe *p, const struct probe_place *place)
     const bool is_back = has_moved && place->is_running && fact->is_opened && fact->notice_id == 0;
     char byte;
 
+    copies_compare();
     p->wait.revents = 0;
     p->was_held |= fact->hold_id != 0;
     if (has_moved && !p->was_held && p->why[0] == 0 && p->reign != 0) {

@@ -18,7 +18,7 @@
 #include "tools/hapool/driver.h"
 #include "tools/hapool/listing.h"
 
-enum probe_phase { PROBE_IDLE = 0, PROBE_KNOCKS, PROBE_LOGS_IN, PROBE_ASKS };
+enum probe_phase { PROBE_IDLE = 0, PROBE_KNOCKS, PROBE_LOGS_IN, PROBE_ASKS, PROBE_ASKS_COPIES };
 
 struct probe {
     enum probe_phase phase;

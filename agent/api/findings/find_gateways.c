@@ -428,6 +428,30 @@ find_full_gateways(const struct finder *f)
 }
 
 void
+find_refused_copies(const struct finder *f)
+{
+    const struct gateway_roll *roll = roll_of(f);
+
+    for (const struct gateway_entry *g = roll->at; g < roll->at + roll->n; g++) {
+        if (g->refused_copies[0] != 0 && !gateway_roll_has_vanished(g, f->picture->now)) {
+            json_t *finding =
+                finding_add(f,
+                            NULL,
+                            "Pgpool-II %s has a password that PostgreSQL refuses, for: %s",
+                            g->host,
+                            g->refused_copies);
+
+            finding_advise(finding,
+                           "Deploy with PGPOOL_SCRAM=all and without these roles in "
+                           "PGPOOL_USERS_FILE, or correct the gateway's copy.",
+                           NULL);
+            put_text(finding, "subject", g->host);
+            finding_set_item(finding, g->name);
+        }
+    }
+}
+
+void
 find_interpreting_gateways(const struct finder *f)
 {
     const struct gateways_view *all = &f->picture->core->gateways;

@@ -55,6 +55,7 @@ read_entry(const json_t *o, struct gateway_entry *g)
     copy_printable(g->name, sizeof g->name, get_text(o, "gateway"));
     copy_printable(g->host, sizeof g->host, get_text(o, "host"));
     copy_printable(g->why, sizeof g->why, get_text(o, "why"));
+    copy_printable(g->refused_copies, sizeof g->refused_copies, get_text(o, "refused_copies"));
     g->sessions_full = n_full > 0 && n_full <= UINT16_MAX ? (unsigned)n_full : 0;
     g->reign = (uint64_t)json_integer_value(json_object_get(o, "reign"));
     g->awaits_name = json_is_true(json_object_get(o, "awaits_name"));
@@ -246,6 +247,7 @@ gateway_roll_json(const struct gateway_roll *roll, struct mono now)
         put_bool(o, "has_left", g->has_left);
         put_bool(o, "has_replaced", g->has_replaced);
         put_text(o, "why", g->why);
+        put_text(o, "refused_copies", g->refused_copies);
         (void)json_array_append_new(list, o);
     }
     return json_pack("{s:I,s:o}", "version", (json_int_t)roll->version, "entries", list);

@@ -38,8 +38,9 @@ struct gateway_entry {
     unsigned sessions_full; /* their number, while all are in use; else 0 */
     bool awaits_name;       /* Docker has not entered the new task under its service's name yet */
     bool has_left;
-    bool has_replaced; /* another one */
-    char why[240];     /* its last probe has failed; "" = it has not */
+    bool has_replaced;        /* another one */
+    char why[240];            /* its last probe has failed; "" = it has not */
+    char refused_copies[128]; /* the roles for which it has another password than the servers */
 };
 
 struct gateway_roll {

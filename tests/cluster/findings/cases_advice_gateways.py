@@ -1,5 +1,6 @@
 """A finding about a gateway ends when its advice is followed."""
 import concurrent.futures
+import re
 import signal
 
 from advice import findings, follow
@@ -76,6 +77,26 @@ def advice_on_a_gateways_settings_ends_their_findings(run):
     gateway.wait_right()
     connect_four()
     follow(lab, "gateway_full", before=asks_for("raise PGPOOL_NUM_INIT_CHILDREN", enlarge))
+
+
+@scenario
+def a_copy_of_a_password_that_the_server_refuses_is_a_finding(run):
+    """No client has tried to log in. A role that is locked or unknown is no finding."""
+    lab, _ = cluster(run, nodes=1, gateways=1, lease_ms=6000)
+    n1, gateway = lab.nodes[0], lab.gateways[0]
+    n1.sql("""CREATE ROLE "it's" LOGIN PASSWORD 'new'; CREATE ROLE shop LOGIN PASSWORD 'old';
+              CREATE ROLE same LOGIN PASSWORD 'old'; CREATE ROLE locked PASSWORD 'new'""")
+    lab.secret_file("users", "same:old\nit's:old\nlocked:old\nunknown:old\nshop:old\n")
+
+    def wait_named(roles):
+        labs.wait_for(roles, lambda: re.search(f"for: {roles}[^,]", lab.hactl("doctor").stdout), 60,
+                      1, saw=lambda: findings(n1, "gateway_password"))
+    redeploy(gateway, PGPOOL_USERS_FILE=f"{lab.dir}/secrets/users")
+    wait_named("it's")
+    n1.sql("""ALTER ROLE "it's" PASSWORD 'old'; ALTER ROLE shop PASSWORD 'new'""")
+    wait_named("shop")
+    follow(lab, "gateway_password",
+           before=asks_for("PGPOOL_SCRAM=all", lambda: correct(gateway, PGPOOL_SCRAM="all")))
 
 
 @scenario
