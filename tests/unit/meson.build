@@ -99,6 +99,7 @@ unit_tests = {
   'hactl/polling': [hactl_dep],
   'hactl/successor': [api_dep, hactl_dep],
   'hapool/conversation': [declare_dependency(sources: [pgpool_pure_sources, '../lib/chance.c'])],
+  'hapool/scram': [hapool_dep],
   'hapool/hapool': [hapool_dep, jansson],
   'hapool/hapool_aim': [hapool_dep],
   'hapool/hapool_calm': [hapool_dep],

@@ -29,6 +29,8 @@ fuzz_targets = {
   'peer_identity': [net_dep],
   'pgbouncer_preload': [base_dep, openssl, threads,
     declare_dependency(sources: pgbouncer_preload_sources)],
+  'pgpool_login': [base_dep, openssl, threads, declare_dependency(
+    sources: pgpool_pure_sources + pgpool_login_sources, compile_args: ['-Dexit=fuzz_exit'])],
   'pgpool_pcp': [base_dep, declare_dependency(sources: pgpool_pure_sources + pgpool_table_sources)],
   'pgpool_preload': [base_dep, openssl, threads, declare_dependency(sources: pgpool_preload_sources,
     compile_args: ['-Ddlsym=fuzz_dlsym', '-Dexit=fuzz_exit'])],
@@ -47,6 +49,7 @@ fuzz_targets = {
   'pulse_page': [lease_dep],
   'raft_disk': [log_files_dep, raft_alone_dep],
   'raft_message': [raft_node_dep],
+  'scram': [base_dep, openssl, declare_dependency(sources: pgpool_scram_sources)],
   'self_request': [shell_dep],
   'snapshot': [store_dep],
   'state_cache': [store_disk_dep, fs_mem_dep],
