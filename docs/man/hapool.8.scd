@@ -40,6 +40,7 @@ the library, at this price:
 - Pgpool-II interprets each session's messages, so writes can be lost.
 - Pgpool-II does not verify the servers, and sends passwords also to one that declines
   TLS. Use it only on a network that you trust.
+- Pgpool-II ignores *PGPOOL_SCRAM=all*, so its clients need TLS.
 - Pgpool-II reuses no connection, refuses a client too many at once, and needs a restart
   for a new certificate. Its errors at a login name no cause, and with 4.6 a server's
   warning ends a login. While many logins fail, it may not follow a new primary.
