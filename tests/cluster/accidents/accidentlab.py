@@ -222,9 +222,6 @@ class Cluster(Site):
         lab.wait_healthy()
         self.add_applications(self.primary.sql)
         self.door = lab.gateways[0]
-        self.door.power_on()
-        self.door.exec("sh", "-ec", "mkdir -p /run/secrets/roles/.apps; cd /run/secrets/roles;"
-                       " printf secret | tee .apps/shop >.apps/wiki")
         lab.start_gateways()
         clusters.wait_settled(lab)
         wait_for("both to log in", lambda: self.attempt() == self.attempt(user="wiki") == "ok",

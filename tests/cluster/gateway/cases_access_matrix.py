@@ -104,7 +104,7 @@ def shared(run):
                                       env={"POSTGRESQL_CONF": "max_connections=200"})
         lab.is_kept = False
         lab.up()
-        listed = ["app", "wary", *(row.role for row in rows_of(tls=False))]
+        listed = ["app", "wary", *(row.role for row in rows_of(tls=False) if row.is_warm)]
         lab.secret_file("users", "".join(f"{role}:{PASSWORD}\n" for role in listed))
         lab.pgpool_env.update(
             PGPOOL_USERS_FILE=f"{lab.dir}/secrets/users",
@@ -271,6 +271,7 @@ def restart_poolers(lab, **env):
 def strict_logins_keep_to_tls_and_lenient_ones_work_as_before(_run, lab):
     g = lab.gateways[0]
     ports = [port for pooler in lab.poolers for port in ports_of(pooler)]
+    restart_poolers(lab, PGPOOL_SCRAM="listed")
     for node in (*lab.nodes, g):
         node.exec("sh", "-c", "mkdir -p /run/secrets/roles && umask 077 &&"
                   " cat > /run/secrets/roles/shared", input=PASSWORD)
@@ -301,4 +302,4 @@ def strict_logins_keep_to_tls_and_lenient_ones_work_as_before(_run, lab):
         before = lines_about(lab, port, "app")
         check(not gets_in(port, "app", tls=False), f"{port} does not require TLS")
         wait_for(f"a line of {port}", lambda: lines_about(lab, port, "app") > before, 10)
-    restart_poolers(lab, HA_CLIENT_TLS="")
+    restart_poolers(lab, HA_CLIENT_TLS="", PGPOOL_SCRAM="all")

@@ -22,8 +22,6 @@ def shared(run):
         lab = SHARED["lab"] = new_lab(run, gateways=1, bouncers=1, haproxies=1)
         lab.is_kept = False
         lab.up()
-        lab.secret_file("users", f"app:{APP}\n")  # other roles log in at Pgpool with TLS only
-        lab.gateways[0].env["PGPOOL_USERS_FILE"] = f"{lab.dir}/secrets/users"
         lab.start()
         lab.comparison = Comparison(lab, seeds=range(60 if run.is_full else 4))
         lab.start_gateways()

@@ -318,6 +318,7 @@ def pool_hba_and_pool_passwd_hold_beside_scram_for_all(_run, lab):
             got = [verdict(at(g, port), (role, password, "ruled"), tls)
                    for password in ("one", "o") for tls in (False, True)]
             check([bool(v.pid) for v in got] == is_in + [False] * 2, f"{role}, {port}: {got}")
+    check((got := verdict(at(g), ("copied", "o", "ruled"))).state == "XX000", got)
     check(g.exec("cat", "/run/hapool/pool_passwd").stdout == "copied:TEXTone\n", "pool_passwd")
 
 
@@ -386,6 +387,33 @@ def a_crowd_at_pgpool_shares_its_look_ups(run, lab):
             "application_name=hapool-lookup"))
         run.note(f"{n} look-ups for 8 clients with {password}")
         check(n <= 2, f"{n} look-ups")
+
+
+@sharing
+def a_closed_database_postgres_keeps_nobody_out_of_pgpool(_run, lab):
+    g, login = gateway(lab), create_application(lab, "apart")
+    lab.nodes[0].sql("ALTER DATABASE postgres CONNECTION LIMIT 0")
+    check((got := verdict(at(g), login)).pid, got)
+    lab.nodes[0].sql("ALTER DATABASE postgres CONNECTION LIMIT -1")
+
+
+@sharing
+def new_rules_and_login_triggers_hold_for_pooled_connections(_run, lab):
+    g, primary, login = gateway(lab), lab.nodes[0], create_application(lab, "reloaded")
+    lab.secret_file("rules", "hostnossl all reloaded all reject\n")
+    pooled(g, login)
+    lab.hactl("hba", "load", f"{lab.dir}/secrets/rules", check=True)
+    labs.wait_for("the rule", lambda: not verdict(at(primary), login).pid)
+    check((got := verdict(at(g), login)).state == "28000", got)
+    pooled(g, login, True)
+    check((got := verdict(at(g), login)).state == "28000", f"after a client with TLS: {got}")
+    with superuser(primary, "reloaded") as admin:
+        if int(admin.value("SHOW server_version_num")) >= 170000:
+            admin.value("CREATE FUNCTION f() RETURNS event_trigger LANGUAGE plpgsql SECURITY"
+                        " DEFINER AS $$BEGIN UPDATE born SET name = name || '+'; END$$;"
+                        "CREATE EVENT TRIGGER t ON login EXECUTE FUNCTION f()")
+            for n in range(1, 5):
+                check((got := verdict(at(g), login, True)).state.count("+") == n, got)
 
 
 @sharing

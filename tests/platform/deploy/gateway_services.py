@@ -62,6 +62,7 @@ def pgpool_gets_only_the_chosen_passwords():
             swarm.add("secrets", {"Name": name})
         swarm.write("users", "app:hUsH\n")
         for text, wanted in (("", {"shop", "backup"}), (strict, set()),
+                             ("PGPOOL_SCRAM=all\n", set()),
                              (strict + "PGPOOL_ROLE_SECRETS=shop\n", {"shop"})):
             said = deploy(swarm, both + text)[1]
             mounted = swarm.now()["pgpool"]

@@ -91,9 +91,9 @@ read_own_login(struct pooler_login *out)
 /* The client's role is a startup parameter, which needs no quoting. The server's own timeout frees
  * the connection slot of a look-up that waits for a lock. */
 static void
-log_in(SSL *ssl)
+log_in(SSL *ssl, const char *database)
 {
-    static const char START[] = "\0\3\0\0database\0postgres\0application_name\0hapool-lookup\0"
+    static const char START[] = "\0\3\0\0application_name\0hapool-lookup\0"
                                 "hawser.standby_reads\0any\0statement_timeout\00011s\0user";
     struct pooler_login own;
     struct scram_keys keys;
@@ -104,8 +104,11 @@ log_in(SSL *ssl)
     memcpy(m.body, START, sizeof START);
     const int len = snprintf(m.body + sizeof START,
                              sizeof m.body - sizeof START,
-                             "%s%c" GATEWAY_LOOKUP_SETTING "%c%s%c",
+                             "%s%cdatabase%c%s%c" GATEWAY_LOOKUP_SETTING "%c%s%c",
                              own.user,
+                             0,
+                             0,
+                             database,
                              0,
                              0,
                              startup_role(),
@@ -119,30 +122,46 @@ log_in(SSL *ssl)
     OPENSSL_cleanse(&keys, sizeof keys);
 }
 
-void
-lookup_verifier(SSL *server, struct scram_verifier *out)
+/* Like talk_read_result(). */
+static bool
+ask_database(SSL *server, const char *database, struct talk *value)
 {
     static const char QUERY[] =
         "SELECT passwd FROM pg_catalog." POOLER_LOOKUP
         "(pg_catalog.current_setting('" GATEWAY_LOOKUP_SETTING "')::pg_catalog.name)";
+    const int fd = connect_beside(server);
+    SSL *ssl = begin_tls(SSL_get_SSL_CTX(server), fd);
+    struct talk rest;
+
+    log_in(ssl, database);
+    bool is_answered = talk_read_result(ssl, "SKN", value);
+
+    if (is_answered) {
+        talk_write(ssl, 'Q', QUERY, sizeof QUERY);
+        is_answered = talk_read_result(ssl, "TCSN", value);
+        talk_write(ssl, 'X', "", 0);
+    }
+    while (talk_read(ssl, &rest) != 0) {
+        /* The server closes after freeing the slot, which must not count against the client. */
+    }
+    openssl_free(ssl);
+    (void)close(fd);
+    return is_answered;
+}
+
+/* One database that is gone, or closed, keeps no application out of the others. */
+void
+lookup_verifier(SSL *server, struct scram_verifier *out)
+{
     struct talk m;
 
     talk_limit(LOOKUP_MS);
-    const int fd = connect_beside(server);
-    SSL *ssl = begin_tls(SSL_get_SSL_CTX(server), fd);
-
-    log_in(ssl);
-    talk_write(ssl, 'Q', QUERY, sizeof QUERY);
-    if (!talk_read_result(ssl, "SKN", &m) || !talk_read_result(ssl, "TCSN", &m)) {
+    if (!ask_database(server, "postgres", &m) &&
+        (m.n == 0 || !ask_database(server, "template1", &m))) {
         talk_pass_error(&m);
     }
+    talk_limit(0);
     if (!scram_read_verifier(m.body, out)) {
         *out = (struct scram_verifier){0};
     }
-    /* The server closes after it has freed the slot, which must not count against the client. */
-    talk_write(ssl, 'X', "", 0);
-    (void)talk_read(ssl, &m);
-    talk_limit(0);
-    openssl_free(ssl);
-    (void)close(fd);
 }

@@ -1,6 +1,7 @@
 /*
  * users.h - the roles whose passwords Pgpool has, so that they can log in by SCRAM: those of
  * PGPOOL_USERS_FILE, and declared ones whose password file is in HA_ROLE_SECRETS_DIR.
+ * With PGPOOL_SCRAM=all, there are only the first.
  *
  * Errors: they name the line or the role, never a password, and leave the list as it was.
  */
