@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "agent/postgres/sql/pg_sql.h"
+#include "agent/postgres/sql/pg_extension_sql.h"
 
 /* clang-format off */
 
@@ -17,24 +17,10 @@ static const char SESSION[] =
     "SET debug_print_parse = off; SET debug_print_rewritten = off; SET debug_print_plan = off;"
     "SET track_activities = off;";
 
-/*
- * An extension's script runs as a superuser, with its schema and those of the extensions that it
- * requires as the search path. Whoever can create objects there could have it call a function of
- * theirs. Only scripts that are marked as trusted are written to withstand that, so all others
- * need schemas that are `safe`. Follows `given`: the extension, and the schema or NULL.
- */
+/* An extension that is not trusted gets a safe schema. Follows `given`: the extension, and the
+ * schema or NULL. */
 static const char EXTENSION[] =
-    " supers AS (SELECT oid FROM pg_catalog.pg_authid WHERE rolsuper),"
-    " safe AS (SELECT nspname FROM pg_catalog.pg_namespace n"
-    "  WHERE nspowner" SQL_EQ "ANY (TABLE supers)"
-    "  AND NOT EXISTS (SELECT FROM pg_catalog.aclexplode(nspacl)"
-    "   WHERE privilege_type" SQL_EQ "'CREATE' AND grantee" SQL_NE "ALL (TABLE supers))"
-    "  AND NOT EXISTS (SELECT FROM pg_catalog.pg_depend d, pg_catalog.pg_shdepend s,"
-    "    pg_catalog.pg_database b"
-    "   WHERE d.refclassid" SQL_EQ "n.tableoid AND d.refobjid" SQL_EQ "n.oid"
-    "   AND datname" SQL_EQ "pg_catalog.current_database() AND s.dbid" SQL_EQ "b.oid"
-    "   AND s.classid" SQL_EQ "d.classid AND s.objid" SQL_EQ "d.objid AND s.deptype" SQL_EQ "'o'"
-    "   AND s.refobjid" SQL_NE "ALL (TABLE supers))),"
+    " safe AS " SQL_SAFE_SCHEMAS ","
     " available AS (SELECT trusted, requires, coalesce(v.schema, given.schema,"
     "   CASE WHEN trusted OR 'public'" SQL_EQ "ANY (TABLE safe) THEN 'public'"
     "   ELSE 'extensions' END) AS target"
@@ -43,18 +29,15 @@ static const char EXTENSION[] =
     "  WHERE e.name" SQL_EQ "extension AND v.name" SQL_EQ "extension"
     "  AND version" SQL_EQ "default_version)"
     " SELECT (SELECT target FROM available),"
-    "  EXISTS (SELECT FROM available, pg_catalog.pg_namespace WHERE nspname" SQL_EQ "target),"
-    "  (SELECT nspname FROM available, pg_catalog.pg_namespace n WHERE NOT trusted"
-    "   AND nspname" SQL_NE "ALL (TABLE safe) AND (nspname" SQL_EQ "target OR n.oid" SQL_EQ
-    "   ANY (SELECT extnamespace FROM pg_catalog.pg_extension"
-    "    WHERE extname" SQL_EQ "ANY (requires))) LIMIT 1),"
+    "  (SELECT nspname FROM available, pg_catalog.pg_namespace WHERE NOT trusted"
+    "   AND nspname" SQL_NE "ALL (TABLE safe) AND nspname" SQL_EQ "target),"
     "  (SELECT needed FROM available, pg_catalog.unnest(requires) needed"
     "   WHERE needed" SQL_NE "ALL (SELECT extname FROM pg_catalog.pg_extension) LIMIT 1)"
     " FROM given WHERE extension" SQL_NE "ALL (SELECT extname FROM pg_catalog.pg_extension)";
 
 /* clang-format on */
 
-enum extension_column { COL_TARGET = 0, COL_HAS_TARGET, COL_UNSAFE, COL_NEEDED };
+enum extension_column { COL_TARGET = 0, COL_UNSAFE, COL_NEEDED };
 
 static bool
 is_true(const struct pg_answer *seen, int column)
@@ -250,6 +233,37 @@ correct_database(struct pg_text *sql,
     return HA_OK;
 }
 
+/* Only a database on which nobody has granted or revoked anything is without a list of rights. */
+static void
+look_at_privacy(struct pg_text *sql, const struct catalog_entry *entry, const char *value)
+{
+    (void)value;
+    pg_text_add(
+        sql,
+        "%sSELECT datacl IS NULL, NOT pg_catalog.has_database_privilege('public', oid, 'CONNECT')",
+        SESSION);
+    add_literal(sql, " FROM pg_catalog.pg_database WHERE datname" SQL_EQ, entry->name);
+}
+
+void
+catalog_steps_keep_private(struct pg_text *sql,
+                           const char *database,
+                           const struct pg_answer *seen,
+                           struct document *closed)
+{
+    const struct document_entry known = {DOCUMENT_DATABASE, DOCUMENT_SCOPE_ALL, database, ""};
+    struct err full = {0};
+
+    if (is_true(seen, 1)) {
+        full.code = document_set(closed, &known, &full);
+    } else if (is_true(seen, 0) && document_has(closed, &known)) {
+        add_name(sql, "REVOKE ALL ON DATABASE ", database);
+        pg_text_add(sql, " FROM PUBLIC");
+    } else if (seen->n_rows > 0) {
+        (void)document_unset(closed, &known);
+    }
+}
+
 static void
 look_at_encoding(struct pg_text *sql, const struct catalog_entry *entry, const char *value)
 {
@@ -302,8 +316,6 @@ look_at_extension(struct pg_text *sql, const struct catalog_entry *entry, const 
     pg_text_add(sql, "::pg_catalog.name),%s", EXTENSION);
 }
 
-/* CREATE SCHEMA fails if somebody has made one of that name since the look, and nothing is created
- * by CASCADE, whose schemas were not looked at. */
 static int
 correct_extension(struct pg_text *sql,
                   const struct catalog_entry *entry,
@@ -333,15 +345,9 @@ correct_extension(struct pg_text *sql,
                        "create it by hand",
                        unsafe);
     }
-    pg_text_add(sql, SQL_TRIGGERS_OFF "SET LOCAL session_replication_role = origin;");
-    if (!is_true(seen, COL_HAS_TARGET)) {
-        add_name(sql, "CREATE SCHEMA ", target);
-        add_name(sql, ";GRANT USAGE ON SCHEMA ", target);
-        pg_text_add(sql, " TO PUBLIC;");
-    }
-    add_name(sql, "CREATE EXTENSION ", value);
-    add_name(sql, " SCHEMA ", target);
-    pg_text_add(sql, SQL_TRIGGERS_BACK);
+    add_literal(sql, "SET LOCAL hawser.owner = 'none'; SET LOCAL hawser.extension = ", value);
+    add_literal(sql, "; SET LOCAL hawser.schema = ", target);
+    pg_text_add(sql, ";%s", SQL_CREATE_EXTENSION);
     return HA_OK;
 }
 
@@ -352,6 +358,7 @@ static const struct catalog_step STEPS[] = {
     {"password_file", DOCUMENT_ROLE,     CATALOG_PASSWORD_FILE, false, look_at_verifier,   NULL},
     {"member_of",     DOCUMENT_ROLE,     CATALOG_MEMBER_OF,     false, look_at_membership, correct_membership},
     {"definition",    DOCUMENT_DATABASE, CATALOG_KEY_COUNT,     false, look_at_database,   correct_database},
+    {"privacy",       DOCUMENT_DATABASE, CATALOG_KEY_COUNT,     false, look_at_privacy,    NULL},
     {"encoding",      DOCUMENT_DATABASE, CATALOG_ENCODING,      false, look_at_encoding,   refuse_to_convert},
     {"locale",        DOCUMENT_DATABASE, CATALOG_LOCALE,        false, look_at_locale,     refuse_to_convert},
     {"extension",     DOCUMENT_DATABASE, CATALOG_EXTENSION,     true,  look_at_extension,  correct_extension},

@@ -1,6 +1,6 @@
 /*
  * catalog_steps.h - the SQL that compares a declared role or database with the catalogs, and the
- * SQL that corrects the difference. None of it drops or revokes anything.
+ * SQL that corrects the difference. None of it drops anything, or revokes what was granted.
  *
  * Pure. Memory: the caller's.
  */
@@ -34,5 +34,12 @@ const struct catalog_step *catalog_steps_at(size_t i);
 /* Sets a role's verifier. The step of CATALOG_PASSWORD_FILE has no `correct`, because it needs a
  * file: its look answers with the role's verifier, and its correction is this. */
 void catalog_steps_set_verifier(struct pg_text *sql, const char *role, const char *verifier);
+
+/* Nor has the step that closes a database again which was closed to PUBLIC before it was dropped.
+ * Its correction is this, and `closed` is its memory. */
+void catalog_steps_keep_private(struct pg_text *sql,
+                                const char *database,
+                                const struct pg_answer *seen,
+                                struct document *closed);
 
 #endif

@@ -45,6 +45,7 @@ struct pg_catalog {
     struct err err;
 
     struct document declared;
+    struct document closed;   /* the databases that were last seen closed to PUBLIC */
     struct document found;    /* the failures of this round */
     struct document problems; /* those that are shown */
 };
@@ -249,6 +250,8 @@ on_seen(void *data, const struct pg_answer *answer)
         (void)err_set(&err, answer->rc, "%s", answer->text);
     } else if (step->correct != NULL) {
         err.code = step->correct(&sql, &c->entry, c->value, answer, &err);
+    } else if (step->section == DOCUMENT_DATABASE) {
+        catalog_steps_keep_private(&sql, c->entry.name, answer, &c->closed);
     } else {
         (void)snprintf(
             c->path, sizeof c->path, "%s/%s", pg->config.variables.role_secrets_dir, c->value);

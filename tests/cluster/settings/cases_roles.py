@@ -192,6 +192,24 @@ def an_extension_is_not_installed_where_a_user_can_plant_code(run):
     check("TRAP RAN" not in primary.log_text(), "Eve's function ran in the agent's session")
 
 
+@scenario
+def a_database_comes_back_as_private_as_it_was_and_with_its_extensions(run):
+    primary = run.shared().primary()
+    primary.sql("CREATE ROLE maps", "CREATE DATABASE closed", "CREATE DATABASE open",
+                "REVOKE ALL ON DATABASE closed FROM PUBLIC")
+    for name, is_open in ("closed", "f"), ("open", "t"):
+        run.hactl("databases", "set", name, "owner=maps", "extension=cube",
+                  "extension=earthdistance")
+        primary.sql(f"DROP DATABASE {name} WITH (FORCE)")
+        wait_for("its extensions", lambda name=name: primary.sql(EXTENSIONS, database=name)
+                 == "cube public, earthdistance extensions")
+        check(primary.sql(f"SELECT has_database_privilege('public', '{name}', 'CONNECT')")
+              == is_open, f"the database {name} is not so any more")
+        run.hactl("databases", "unset", name)
+        primary.sql(f"DROP DATABASE {name} WITH (FORCE)")
+    primary.sql("DROP ROLE maps")
+
+
 @only_full
 def the_next_primary_keeps_them_and_says_what_cannot_be_changed(run):
     lab = run.shared()
@@ -205,9 +223,6 @@ def the_next_primary_keeps_them_and_says_what_cannot_be_changed(run):
     check("encoding LATIN1: the database exists with UTF8" in said, said)
     said = run.hactl("databases", "set", "shop", "extension=earthdistance", status=1)
     check("it requires cube" in said, said)
-    said = run.hactl("databases", "set", "shop", "extension=cube", "extension=earthdistance",
-                     status=1)
-    check("earthdistance: it is not a trusted extension" in said and "schema public" in said, said)
     give_secret(lab, "wide", "\uff21 wide letter")
     said = run.hactl("roles", "set", "app", "password_file=wide", status=1)
     check("SCRAM normalizes" in said, said)
