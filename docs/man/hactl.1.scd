@@ -612,20 +612,36 @@ reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or
 
 	Example: hactl backups drill
 
-*app* restore NAME
+*app* restore|load|dump|psql|alter|remove NAME ...
 	restore, typed on a member, loads the database as it was at *--time* beside the live one,
-	and swaps their names. Other databases run on. The replaced database is kept until
-	*--finish*. After a failure the live database is whole, and the command can be repeated.
+	and swaps their names. load NAME FILE does that with another server's pg\_dump; - is
+	standard input. The replaced database is kept until restore *--finish*. After a failure
+	the live database is whole, and the command can be repeated.
+
+	dump writes a custom dump to standard output. psql logs in as the role NAME, and gets what
+	follows --. remove ends that role's logins.
 
 	*--time* TIME
 		2027-01-31T14:29:59+01:00, '14:30 Europe/Madrid', 'yesterday 9:00', '10 minutes ago' or
 		latest; a time without a zone is local
+
+	*--dry-run*
+		check the change and show it, but do not make it
 
 	*--undo*
 		put back the database that was replaced last
 
 	*--finish*
 		drop the replaced databases
+
+	*--locale* NAME
+		alter: a locale such as C, or a language such as de-DE
+
+	*--extension* NAME
+		alter: create this extension; may be repeated
+
+	*--drop-data*
+		remove: also drop the database and the role
 
 	Example: hactl app restore shop *--time* 14:29
 

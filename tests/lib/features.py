@@ -86,6 +86,11 @@ IN_CI = {
     "a table from the backups": ["backup a_dropped_table_comes_back_as_the_manual_says"],
     "one database from the backups": ["backup one_database_opens_where_all_do_not_fit"],
     "one database is set back": ["backup a_bad_migration_is_undone_in_one_database"],
+    "an application's life": [
+        "backup another_servers_dump_is_loaded_however_it_was_saved",
+        "backup extensions_and_a_locale_are_added_later",
+        "backup a_removed_application_loses_its_data_only_on_request",
+        "settings a_database_comes_back_as_private_as_it_was_and_with_its_extensions"],
     "major upgrade": ["upgrade three_members_are_upgraded_under_a_writer"],
     "second site": ["site sites_change_roles"],
     "the gateway of a second site": [

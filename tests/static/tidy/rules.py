@@ -59,7 +59,7 @@ ARROWS = {
               "agent/core/io/rules.def", "agent/postgres/catalog/pg_collation_sql.h",
               "store/document/document.h", "store/document/document_mask.h",
               "store/document/tag.h", "agent/config/spelling.h",
-              "agent/api/patroni/patroni_keys.h"],
+              "agent/api/patroni/patroni_keys.h", "agent/postgres/sql/pg_extension_sql.h"],
     "tools/hadeploy": ["base/", "tools/hadeploy/", "tools/hactl/", "agent/core/io/rules.h",
                        "agent/core/io/gateway_facts.h", "agent/config/", "trust/subject.h",
                        "store/document/document_mask.h", "agent/events/notify/request.h",

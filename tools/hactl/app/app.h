@@ -15,7 +15,26 @@ struct app {
     struct sql_server primary;
     struct sql control; /* in the database postgres; its lock keeps a second command out */
     struct err err;
-    char done[768];
+    bool has_changed; /* so that a failure from now on does not leave all as it was */
+    char done[768];   /* "" = the standard output has the result */
 };
+
+void app_confirm(struct app *app, const char *question);
+void app_demand_database(const struct app *app);
+
+/* On each one that streams, once `replayed` has a row there. Their errors are ignored. */
+void app_run_on_standbys(const struct app *app,
+                         const char *const *replayed,
+                         const char *const *statement);
+
+/* The actions. */
+void app_alter(struct app *app);
+void app_dump(struct app *app);
+void app_finish(struct app *app);
+void app_load(struct app *app);
+void app_psql(struct app *app);
+void app_remove(struct app *app);
+void app_restore(struct app *app);
+void app_undo(struct app *app);
 
 #endif

@@ -7,13 +7,15 @@
 
 #include "base/names.h"
 #include "base/text.h"
-#include "tools/hactl/app/script.h"
+#include "tools/hactl/app/extension.h"
+#include "tools/hactl/app/foreign.h"
 #include "tools/hactl/output/progress.h"
 
 #define SHOW_EVERY_MS 1000
-#define PRINT_EVERY_MS 10000 /* without a terminal */
+#define PRINT_EVERY 10 /* of those times, without a terminal */
 #define LAST_COMMENT "-- PostgreSQL database dump complete"
 #define NO_PRIVILEGE "42501"
+#define DUPLICATE_SCHEMA "42P06"
 #define UNKNOWN_NAME "42883 42P01 42704"
 
 /* clang-format off */
@@ -61,18 +63,11 @@ struct loader {
     char acting[SQL_NAME_MAX]; /* the role of the loader's session */
     bool is_grantor;           /* the owner is named for a GRANT that it has passed on */
     char *path;
-    int64_t total_bytes;
+    struct foreign *foreign; /* NULL for a dump of this cluster, */
+    int64_t total_bytes;     /* whose size is known */
     int64_t shown_ms;
+    unsigned n_shown;
 };
-
-static bool
-is_one_of(const struct loader *l, const char *const *beginnings)
-{
-    while (*beginnings != NULL && !text_begins(l->script.text, *beginnings)) {
-        beginnings++;
-    }
-    return *beginnings != NULL;
-}
 
 static void
 show_progress(struct loader *l)
@@ -81,8 +76,7 @@ show_progress(struct loader *l)
     FILE *to = app->change.context->err;
     char text[PROGRESS_TEXT_MAX];
 
-    if (client_now_ms() - l->shown_ms < SHOW_EVERY_MS ||
-        (client_now_ms() - l->shown_ms < PRINT_EVERY_MS && isatty(fileno(to)) != 1)) {
+    if (client_now_ms() - l->shown_ms < SHOW_EVERY_MS) {
         return;
     }
     const int64_t bytes =
@@ -93,18 +87,24 @@ show_progress(struct loader *l)
                    "Loaded %lld of about %lld MB",
                    (long long)(bytes >> 20),
                    (long long)(MAX(bytes, l->total_bytes) >> 20));
+    if (l->foreign != NULL) {
+        (void)snprintf(text, sizeof text, "Loaded %lld MB", (long long)(bytes >> 20));
+        staging_check_room(app, bytes, bytes);
+    }
     progress_show(to, text);
-    if (isatty(fileno(to)) != 1) {
+    if (isatty(fileno(to)) != 1 && l->n_shown++ % PRINT_EVERY == 0) {
         (void)fprintf(to, "%s\n", text);
     }
     l->shown_ms = client_now_ms();
 }
 
 static void
-refuse_broken_dump(const struct sql *s)
+refuse_broken_dump(const struct loader *l)
 {
+    const struct sql *s = &l->staging->superuser;
+
     if (sql_is_well(s)) {
-        (void)err_set(s->err, HA_EFAILED, "the dump is cut short");
+        (void)err_set(s->err, l->foreign != NULL ? HA_EINVAL : HA_EFAILED, "the dump is cut short");
     }
 }
 
@@ -118,7 +118,7 @@ copy_rows(struct loader *l, const struct sql *s)
         show_progress(l);
     }
     if (item == SCRIPT_BROKEN) {
-        refuse_broken_dump(s);
+        refuse_broken_dump(l);
     }
     (void)PQputCopyEnd(s->conn, item == SCRIPT_END ? NULL : "the rows are not whole");
     return PQgetResult(s->conn);
@@ -153,20 +153,24 @@ attempt(struct loader *l, const struct sql *s, const char *states)
     return true;
 }
 
-/* The dump's names need its empty search_path. But the function of a constraint or an index may
+/* The dump's names need its own search_path. But the function of a constraint or an index may
  * rely on the application's, and rows cannot be sent twice. */
 static bool
 attempt_with_path(struct loader *l, const struct sql *s, const char *states)
 {
-    static const char SET_PATH[] = "SELECT pg_catalog.set_config('search_path', $1, false)";
+    static const char SET_PATH[] = "SELECT pg_catalog.set_config('search_path', "
+                                   "pg_catalog.concat($1::text, $2::text, $3::text), false)";
 
     if (!text_begins(l->script.text, "COPY ") && attempt(l, s, UNKNOWN_NAME " " NO_PRIVILEGE)) {
         return true;
     }
-    sql_run(s, SQL(SET_PATH, l->path));
+    char *of_dump = sql_text(s, SQL("SHOW search_path"));
+
+    sql_run(s, SQL(SET_PATH, of_dump, *of_dump != '\0' ? "," : "", l->path));
     const bool is_done = attempt(l, s, states);
 
-    sql_run(s, SQL(SET_PATH, ""));
+    sql_run(s, SQL(SET_PATH, of_dump, "", ""));
+    free(of_dump);
     return is_done;
 }
 
@@ -237,21 +241,6 @@ change_owner(struct loader *l)
     free(owner);
 }
 
-/* A materialized view is filled as its owner sees the rows, which row_security=off would refuse. */
-static void
-set_in_both(struct loader *l)
-{
-    const struct staging *s = l->staging;
-
-    if (!text_begins(l->script.text, "SET row_security ")) {
-        (void)attempt(l, &s->superuser, "");
-        (void)attempt(l, &s->loader, "");
-    }
-    const char *is_standard = PQparameterStatus(s->superuser.conn, "standard_conforming_strings");
-
-    l->script.has_escapes = is_standard != NULL && strcmp(is_standard, "off") == 0;
-}
-
 static void
 create_extension(struct loader *l)
 {
@@ -270,17 +259,18 @@ create_extension(struct loader *l)
 static void
 run_statement(struct loader *l)
 {
-    if (is_one_of(l, OF_IDENTITY)) {
+    if (script_is_one_of(l->script.text, OF_IDENTITY)) {
         change_owner(l);
-    } else if (is_one_of(l, OF_SESSION)) {
-        set_in_both(l);
+    } else if (script_is_one_of(l->script.text, OF_SESSION)) {
+        (void)attempt(l, &l->staging->superuser, "");
+        (void)attempt(l, &l->staging->loader, "");
     } else if (text_begins(l->script.text, "CREATE EXTENSION ")) {
         create_extension(l);
     } else if (l->owner[0] == '\0') {
         (void)attempt_with_path(l, &l->staging->superuser, "");
-    } else if (is_one_of(l, WITHOUT_CODE) && !l->is_grantor) {
+    } else if (script_is_one_of(l->script.text, WITHOUT_CODE) && !l->is_grantor) {
         (void)attempt(l, &l->staging->superuser, "");
-    } else if (is_one_of(l, GIVEN_AWAY)) {
+    } else if (script_is_one_of(l->script.text, GIVEN_AWAY)) {
         make_and_give_away(l);
     } else {
         if (!text_begins(l->script.text, "CREATE SCHEMA ")) {
@@ -290,47 +280,124 @@ run_statement(struct loader *l)
     }
 }
 
+/* Of a table that an extension has filled, a dump has only the rows that users have added. */
 static void
-run_and_name_failure(struct loader *l)
+run_with_owners_rights(struct loader *l)
+{
+    const struct sql *s = &l->staging->loader;
+
+    if (!attempt_with_path(l, s, text_begins(l->script.text, "COPY ") ? NO_PRIVILEGE : "") &&
+        script_next_rows(&l->script) != SCRIPT_END) {
+        (void)err_set(s->err,
+                      HA_EINVAL,
+                      "the application may not do that; pg_dump --exclude-table-data leaves a "
+                      "table's rows out");
+    }
+}
+
+/* No text of the dump is a statement in the superuser's session. */
+static void
+run_foreign(struct loader *l, enum foreign_verdict verdict)
+{
+    const struct staging *s = l->staging;
+
+    if (verdict == FOREIGN_EXTENSION) {
+        extension_create_as_dumped(&s->superuser, l->script.text);
+    } else if (verdict == FOREIGN_TRY) {
+        (void)attempt(l, &s->loader, UNKNOWN_NAME " " NO_PRIVILEGE " " DUPLICATE_SCHEMA);
+    } else {
+        run_with_owners_rights(l);
+    }
+    if (text_begins(l->script.text, "CREATE SCHEMA ")) {
+        free(l->path);
+        l->path = sql_text(&s->superuser, SQL(PATH_SQL));
+    }
+}
+
+/* The dump's own settings say how the rest of it is to be divided. */
+static void
+follow_settings(struct loader *l)
+{
+    const struct sql *s = &l->staging->loader;
+    const char *is_standard = PQparameterStatus(s->conn, "standard_conforming_strings");
+
+    l->script.has_escapes = is_standard != NULL && strcmp(is_standard, "off") == 0;
+    if (sql_is_well(s) && pg_valid_server_encoding_id(PQclientEncoding(s->conn)) == 0) {
+        (void)err_set(s->err, HA_EINVAL, "allowed: a dump with --encoding=UTF8");
+    }
+}
+
+/* A materialized view is filled as its owner sees the rows, which row_security=off would refuse. */
+static void
+run_item(struct loader *l, enum script_item item)
 {
     struct err *err = l->staging->superuser.err;
+    const char *text = l->script.text;
+    const enum foreign_verdict verdict =
+        l->foreign != NULL ? foreign_judge(l->foreign, item, text, err) : FOREIGN_RUN;
     char beginning[96];
 
-    (void)snprintf(
-        beginning, sizeof beginning, "%.*s", (int)strcspn(l->script.text, "\n('"), l->script.text);
+    if (item != SCRIPT_STATEMENT || verdict == FOREIGN_LEAVE_OUT ||
+        text_begins(text, "SET row_security ")) {
+        return;
+    }
+    (void)snprintf(beginning, sizeof beginning, "%.*s", (int)strcspn(text, "\n(';"), text);
     text_make_printable(beginning);
-    run_statement(l);
+    if (l->foreign != NULL) {
+        run_foreign(l, verdict);
+    } else {
+        run_statement(l);
+    }
+    follow_settings(l);
     if (err->code != HA_OK) {
         const struct err why = *err;
 
         (void)err_set(err, why.code, "%s, at: %s", why.text, beginning);
     }
+    show_progress(l);
+}
+
+static void
+run_all(struct loader *l)
+{
+    const struct staging *s = l->staging;
+    enum script_item item = SCRIPT_COMMENT;
+    bool is_whole = false;
+
+    l->path = sql_text(s->model, SQL(PATH_SQL));
+    l->shown_ms = client_now_ms();
+    while (sql_is_well(&s->superuser) && item != SCRIPT_END && item != SCRIPT_BROKEN) {
+        item = script_next(&l->script);
+        is_whole &= item != SCRIPT_STATEMENT;
+        is_whole |= item == SCRIPT_COMMENT && strcmp(l->script.text, LAST_COMMENT) == 0;
+        run_item(l, item);
+    }
+    if (!is_whole || item != SCRIPT_END || PQtransactionStatus(s->loader.conn) != PQTRANS_IDLE) {
+        refuse_broken_dump(l);
+    }
+    progress_show(s->app->change.context->err, "");
+    free(l->script.text);
+    free(l->path);
 }
 
 void
 loader_run(struct staging *staging, FILE *dump, int64_t total_bytes)
 {
-    struct loader l = {.staging = staging,
-                       .script = {.file = dump},
-                       .path = sql_text(staging->model, SQL(PATH_SQL)),
-                       .total_bytes = total_bytes,
-                       .shown_ms = client_now_ms()};
-    enum script_item item = SCRIPT_COMMENT;
-    bool is_whole = false;
+    run_all(
+        &(struct loader){.staging = staging, .script = {.file = dump}, .total_bytes = total_bytes});
+}
 
-    while (sql_is_well(&staging->superuser) && item != SCRIPT_END && item != SCRIPT_BROKEN) {
-        item = script_next(&l.script);
-        if (item == SCRIPT_STATEMENT) {
-            is_whole = false;
-            run_and_name_failure(&l);
-            show_progress(&l);
-        }
-        is_whole |= item == SCRIPT_COMMENT && strcmp(l.script.text, LAST_COMMENT) == 0;
+void
+loader_run_foreign(struct staging *staging, FILE *dump)
+{
+    struct foreign foreign = {.own_major = PQserverVersion(staging->loader.conn) / 10000};
+
+    staging_hand_over(staging);
+    staging_become(staging, staging->owner);
+    run_all(&(struct loader){.staging = staging, .script = {.file = dump}, .foreign = &foreign});
+    if (!foreign.has_entry && sql_is_well(&staging->loader)) {
+        (void)err_set(staging->loader.err,
+                      HA_EINVAL,
+                      "the dump has no object, so it may be of the wrong database");
     }
-    if (!is_whole || item != SCRIPT_END) {
-        refuse_broken_dump(&staging->superuser);
-    }
-    progress_show(staging->app->change.context->err, "");
-    free(l.script.text);
-    free(l.path);
 }

@@ -12,4 +12,7 @@
  */
 void loader_run(struct staging *staging, FILE *dump, int64_t total_bytes);
 
+/* `dump` is any server's. All of it runs with the rights of the database's owner. */
+void loader_run_foreign(struct staging *staging, FILE *dump);
+
 #endif

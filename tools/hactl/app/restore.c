@@ -1,10 +1,11 @@
-#include "tools/hactl/app/restore.h"
-
+/*
+ * hactl app restore: sets one database back, while the others run on.
+ */
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 
 #include "base/memory.h"
+#include "tools/hactl/app/client.h"
 #include "tools/hactl/app/loader.h"
 #include "tools/hactl/app/swap.h"
 #include "tools/hactl/backup/dump.h"
@@ -32,17 +33,6 @@ static const char LOSSES_SQL[] =
     ") found (what, name) GROUP BY what ORDER BY what";
 /* clang-format on */
 
-static void
-confirm(struct app *app, const char *question)
-{
-    if (app->err.code == HA_OK) {
-        change_restart_clock(&app->change);
-        if (!change_confirm(&app->change, "%s", question)) {
-            (void)err_set(&app->err, HA_EFAILED, "it was not confirmed");
-        }
-    }
-}
-
 /* Roles belong to the whole cluster, so none is changed. One that is gone still owns objects. */
 static void
 prepare(struct app *app, const struct sql *copy, int64_t bytes)
@@ -51,7 +41,7 @@ prepare(struct app *app, const struct sql *copy, int64_t bytes)
     char *roles = sql_text(copy, SQL(ROLES_SQL));
 
     sql_refuse(&app->control, SQL(RENAMED_SQL, roles));
-    staging_check_room(app, bytes);
+    staging_check_room(app, bytes, 0);
     if (app->err.code == HA_OK) {
         (void)fputs(
             "- What was committed since then will be missing, also what is committed during this "
@@ -65,7 +55,7 @@ prepare(struct app *app, const struct sql *copy, int64_t bytes)
               SQL("SELECT '- These dropped roles are made again, without a login: ' || "
                   "string_agg(key, ', ')" MISSING_ROLES,
                   roles));
-    confirm(app, "Set it back, and keep the live database under another name?");
+    app_confirm(app, "Set it back, and keep the live database under another name?");
     sql_run_each(&app->control,
                  &app->control,
                  SQL("SELECT format('CREATE ROLE %I', key)" MISSING_ROLES, roles));
@@ -76,7 +66,6 @@ static void
 load(struct app *app, struct staging *staging, const json_t *page, int64_t bytes)
 {
     char encoding[SQL_NAME_MAX];
-    int status = 0;
     int fd = -1;
 
     (void)snprintf(encoding,
@@ -100,28 +89,7 @@ load(struct app *app, struct staging *staging, const json_t *page, int64_t bytes
 
     loader_run(staging, dump, bytes);
     (void)fclose(dump);
-    if ((waitpid(pid, &status, 0) != pid || status != 0) && app->err.code == HA_OK) {
-        (void)err_set(&app->err, HA_EFAILED, "pg_dump has failed");
-    }
-}
-
-static void
-tell_swap(struct app *app, const char *state, char *take_former)
-{
-    const int len = snprintf(app->done, sizeof app->done, "%s %s", app->name, state);
-
-    if (*take_former != '\0') {
-        (void)snprintf(
-            app->done + len,
-            sizeof app->done - (size_t)len,
-            "\nThe database that had this name is kept as %s, and takes room on each member.\n"
-            "%sTo drop it, type the same command with --finish as its only option",
-            take_former,
-            app->change.context->options.upgrade.is_undo
-                ? ""
-                : "To put it back, type the same command with --undo instead of --time.\n");
-    }
-    free(take_former);
+    client_end_dump(app, pid);
 }
 
 static void
@@ -147,11 +115,11 @@ restore_from(struct app *app, const json_t *page)
     staging_end(&staging);
     sql_close(&copy);
     (void)snprintf(state, sizeof state, "is set back to %s", c->options.typed_time.spoken);
-    tell_swap(app, state, swap_in(app, staging.name, "before"));
+    swap_tell(app, state, swap_in(app, staging.name, "before"));
 }
 
 void
-restore_database(struct app *app)
+app_restore(struct app *app)
 {
     struct context *c = app->change.context;
     json_t *page = NULL;
@@ -178,7 +146,7 @@ restore_database(struct app *app)
 }
 
 void
-restore_undo(struct app *app)
+app_undo(struct app *app)
 {
     char *kept = sql_text(&app->control,
                           SQL("SELECT datname" SWAP_KEPT
@@ -191,14 +159,14 @@ restore_undo(struct app *app)
     }
     (void)snprintf(
         text, sizeof text, "Put %s back, which lacks all that was committed since?", kept);
-    confirm(app, text);
+    app_confirm(app, text);
     (void)snprintf(text, sizeof text, "is the database again that was kept as %s", kept);
-    tell_swap(app, text, swap_in(app, kept, "undone"));
+    swap_tell(app, text, swap_in(app, kept, "undone"));
     free(kept);
 }
 
 void
-restore_finish(struct app *app)
+app_finish(struct app *app)
 {
     char *kept =
         sql_text(&app->control,
@@ -207,7 +175,7 @@ restore_finish(struct app *app)
     staging_remove(app);
     (void)snprintf(app->done, sizeof app->done, "Drop %s for good?", kept);
     if (*kept != '\0') {
-        confirm(app, app->done);
+        app_confirm(app, app->done);
     }
     sql_run_each(
         &app->control,

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "base/memory.h"
+#include "base/text.h"
 
 #define PIECE_BYTES 65536
 #define STATEMENT_MAX ((size_t)1 << 30) /* the server's own limit */
@@ -221,4 +222,13 @@ script_next_rows(struct script *s)
         }
     }
     return s->len > 0 ? SCRIPT_ROWS : SCRIPT_END;
+}
+
+bool
+script_is_one_of(const char *text, const char *const *beginnings)
+{
+    while (*beginnings != NULL && !text_begins(text, *beginnings)) {
+        beginnings++;
+    }
+    return *beginnings != NULL;
 }

@@ -37,4 +37,7 @@ enum script_item script_next(struct script *script);
 /* After a COPY, until it returns something else. SCRIPT_END is the end of that table's rows. */
 enum script_item script_next_rows(struct script *script);
 
+/* NULL ends the list. */
+bool script_is_one_of(const char *text, const char *const *beginnings);
+
 #endif

@@ -24,13 +24,17 @@
 static const char CREATE_SQL[] =
     "SELECT concat(format('CREATE DATABASE %I TEMPLATE template0 ALLOW_CONNECTIONS false"
     " ENCODING %L LC_COLLATE %L LC_CTYPE %L TABLESPACE %I', $1::text,"
-    "  pg_encoding_to_char(encoding), datcollate, datctype,"
+    "  pg_encoding_to_char(encoding), j->>'datcollate', j->>'datctype',"
     "  (SELECT spcname FROM pg_tablespace WHERE oid = dattablespace)),"
     " ' LOCALE_PROVIDER ' || CASE j->>'datlocprovider' WHEN 'c' THEN 'libc'"
     "  WHEN 'i' THEN 'icu ICU_LOCALE ' WHEN 'b' THEN 'builtin BUILTIN_LOCALE ' END,"
     " quote_literal(coalesce(j->>'datlocale', j->>'daticulocale')),"
     " ' ICU_RULES ' || quote_literal(j->>'daticurules'))"
-    " FROM pg_database d, to_jsonb(d) j WHERE datname = current_database()";
+    " FROM pg_database d, coalesce(CASE WHEN " STAGING_IS_OF_ICU("$2")
+    "  THEN to_jsonb(d) || jsonb_build_object('datlocprovider', 'i', 'datlocale', $2)"
+    "  WHEN $2 <> '' THEN jsonb_build_object('datcollate', $2, 'datctype', $2, 'datlocprovider',"
+    "   CASE WHEN to_jsonb(d) ? 'datlocprovider' THEN 'c' END) END, to_jsonb(d)) j"
+    " WHERE datname = current_database()";
 
 static const char LOGIN_SQL[] =
     "SELECT (SELECT 'CREATE ROLE " LOADER_GROUP "' WHERE to_regrole('" LOADER_GROUP "') IS NULL),"
@@ -72,7 +76,7 @@ margin_bytes(const struct app *app, int64_t bytes, uint64_t disk_bytes)
 }
 
 void
-staging_check_room(const struct app *app, int64_t bytes)
+staging_check_room(const struct app *app, int64_t bytes, int64_t loaded)
 {
     const json_t *members = json_object_get(app->primary.picture, "members");
     char own[64] = "";
@@ -87,17 +91,17 @@ staging_check_room(const struct app *app, int64_t bytes)
         const int64_t told =
             picture_int(m, picture_int(m, "data_disk_free") != 0 ? "data_disk_free" : "disk_free");
         const bool is_own = has_disk && strcmp(picture_text(m, "address"), own) == 0;
-        const int64_t left = is_own ? (int64_t)(disk.f_bavail * disk.f_frsize) : told;
+        const int64_t left = is_own ? (int64_t)(disk.f_bavail * disk.f_frsize) + loaded : told;
 
         if (strcmp(picture_text(m, "kind"), "database") == 0 && (is_own || told != 0) &&
             left < needed) {
-            (void)err_set(
-                app->primary.err,
-                HA_EINVAL,
-                "%s has %lld MB free, and needs %lld MB to hold that database beside the live one",
-                picture_word(m, "name"),
-                (long long)(left >> 20),
-                (long long)(needed >> 20));
+            (void)err_set(app->primary.err,
+                          HA_EINVAL,
+                          "%s has %lld MB free, and needs at least %lld MB to hold that database "
+                          "beside the live one",
+                          picture_word(m, "name"),
+                          (long long)(left >> 20),
+                          (long long)(needed >> 20));
         }
     }
 }
@@ -112,6 +116,7 @@ keep_name(char out[SQL_NAME_MAX], char *take_name)
 void
 staging_begin(struct staging *s, const struct app *app, const struct sql *model)
 {
+    const char *locale = app->change.context->options.app.locale;
     char password[HTTP_AUTH_NONCE_SIZE];
 
     *s = (struct staging){.app = app, .model = model};
@@ -120,7 +125,7 @@ staging_begin(struct staging *s, const struct app *app, const struct sql *model)
     http_auth_nonce(password);
     char *verifier = MUST(query_verifier(s->name, password));
 
-    sql_run_each(model, &app->control, SQL(CREATE_SQL, s->name));
+    sql_run_each(model, &app->control, SQL(CREATE_SQL, s->name, locale != NULL ? locale : ""));
     sql_run_each(&app->control, &app->control, SQL(LOGIN_SQL, s->name, verifier, s->owner));
     free(verifier);
     s->superuser = sql_open(&app->primary, s->name);
@@ -128,6 +133,7 @@ staging_begin(struct staging *s, const struct app *app, const struct sql *model)
     sql_run_each(&app->control,
                  &app->control,
                  SQL("SELECT format('ALTER ROLE %I NOLOGIN', $1::text)", s->name));
+    sql_run(&s->loader, SQL("SET synchronous_commit = off")); /* the swap's commit waits for all */
     sql_run(&s->superuser, SQL("SET session_replication_role = replica")); /* no event triggers */
 }
 

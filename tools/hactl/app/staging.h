@@ -21,9 +21,15 @@ struct staging {
     bool is_handed_over;
 };
 
-/* Refuses if a member has no room for that much more. */
-void staging_check_room(const struct app *app, int64_t bytes);
+/* SQL: the text `locale` is a language of ICU, which a database can have. */
+#define STAGING_IS_OF_ICU(locale)                                                                  \
+    "EXISTS (SELECT FROM pg_collation WHERE collname = " locale " || '-x-icu'"                     \
+    " AND current_setting('server_version_num')::int >= 150000)"
 
+/* Refuses if a member has no room for `bytes`, of which this command has `loaded` some already. */
+void staging_check_room(const struct app *app, int64_t bytes, int64_t loaded);
+
+/* With --locale, that one takes the place of the model's. */
 void staging_begin(struct staging *staging, const struct app *app, const struct sql *model);
 
 /* The loader acts as that role from now on. */

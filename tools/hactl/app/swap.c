@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define REPLAY_MS 2000
 #define N_TRIES 3
 
 /* clang-format off */
@@ -16,15 +15,19 @@ static const char OBSTACLES_SQL[] =
     "  FROM pg_subscription JOIN pg_database d ON d.oid = subdbid"
     ") found (what, database) WHERE database = $1";
 
-/* A cast to name cuts a text at a whole character, and at 63 bytes. */
+/* A cast to name cuts a text at a whole character, and at 63 bytes. Swaps can share a second. */
 static const char NAME_SQL[] =
-    "SELECT substr((suffix || datname)::name, length(suffix) + 1) || suffix FROM pg_database,"
-    " concat('_', $2::text, to_char(now() AT TIME ZONE 'UTC', '_YYYYMMDD_HH24MISS')) suffix"
-    " WHERE datname = $1";
+    "SELECT name FROM pg_database, generate_series(now(), now() + '1 min', '1 s') moment,"
+    " concat('_', $2::text, to_char(moment AT TIME ZONE 'UTC', '_YYYYMMDD_HH24MISS')) suffix,"
+    " concat(substr((suffix || datname)::name, length(suffix) + 1), suffix) name"
+    " WHERE datname = $1 AND name NOT IN (SELECT datname FROM pg_database) ORDER BY moment";
 
 static const char IS_LOCKED_SQL[] =
     "SELECT FROM pg_locks JOIN pg_database d ON (classid, objid) = (d.tableoid, d.oid)"
     " WHERE datname = $1 AND mode = 'AccessExclusiveLock' AND granted";
+
+static const char END_SESSIONS_SQL[] =
+    "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = $1 AND pid <> $2";
 
 /* No number is given out twice: it may be on an invoice by now. */
 static const char SEQUENCES_SQL[] =
@@ -62,11 +65,7 @@ end_sessions(const struct sql *s, const char *database, int spared_pid)
     char pid[16];
 
     (void)snprintf(pid, sizeof pid, "%d", spared_pid);
-    return sql_has_row(s,
-                       SQL("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = "
-                           "$1 AND pid <> $2",
-                           database,
-                           pid));
+    return sql_has_row(s, SQL(END_SESSIONS_SQL, database, pid));
 }
 
 static void
@@ -138,36 +137,6 @@ rename_both(const struct app *app, const char *other, const char *former)
     }
 }
 
-/* A session that is missed here ends at its next read (fence/ha_fence/fresh.c). */
-static void
-end_sessions_on_standbys(const struct app *app, const char *former)
-{
-    const json_t *members = json_object_get(app->primary.picture, "members");
-
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        struct err ignored = {0};
-        const struct sql_server server = {
-            app->primary.context, app->primary.picture, json_array_get(members, i), &ignored};
-
-        if (!picture_bool(server.member, "is_streaming") ||
-            !picture_bool(server.member, "is_fresh")) {
-            continue;
-        }
-        struct sql standby = sql_open(&server, "postgres");
-        const int64_t until_ms = client_now_ms() + REPLAY_MS;
-
-        while (
-            client_now_ms() < until_ms &&
-            sql_has_row(
-                &standby,
-                SQL("SELECT pg_sleep(0.02) WHERE $1::name NOT IN (SELECT datname FROM pg_database)",
-                    former))) {
-        }
-        (void)end_sessions(&standby, former, 0);
-        sql_close(&standby);
-    }
-}
-
 char *
 swap_in(const struct app *app, const char *other, const char *why)
 {
@@ -193,7 +162,30 @@ swap_in(const struct app *app, const char *other, const char *why)
             HA_EUNKNOWN,
             "the primary was lost in the last step, which has taken effect wholly or not at all");
     } else if (*former != '\0') {
-        end_sessions_on_standbys(app, former);
+        /* A session that is missed here ends at its next read (fence/ha_fence/fresh.c). */
+        app_run_on_standbys(app,
+                            SQL("SELECT FROM pg_database WHERE datname = $1", former),
+                            SQL(END_SESSIONS_SQL, former, "0"));
     }
     return former;
+}
+
+void
+swap_tell(struct app *app, const char *state, char *take_former)
+{
+    const int len = snprintf(app->done, sizeof app->done, "%s %s", app->name, state);
+
+    if (*take_former != '\0') {
+        (void)snprintf(
+            app->done + len,
+            sizeof app->done - (size_t)len,
+            "\nThe database that had this name is kept as %s, and takes room on each member.\n"
+            "To drop it: app restore %s --finish%s",
+            take_former,
+            app->name,
+            app->change.context->options.upgrade.is_undo
+                ? ""
+                : ". To put it back: the same with --undo instead");
+    }
+    free(take_former);
 }

@@ -22,4 +22,7 @@ void swap_check(const struct app *app);
 /* `why` is "before" or "undone". Returns the live database's new name, or ""; to be freed. */
 char *swap_in(const struct app *app, const char *other, const char *why);
 
+/* Sets app->done: the application's name, `state`, and what became of the former database. */
+void swap_tell(struct app *app, const char *state, char *take_former);
+
 #endif

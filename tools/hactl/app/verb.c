@@ -5,7 +5,7 @@
 
 #include "base/names.h"
 #include "base/text.h"
-#include "tools/hactl/app/restore.h"
+#include "tools/hactl/app/app.h"
 #include "tools/hactl/verbs.h"
 
 /* The session of a command whose machine is lost gives its lock up within half a minute. */
@@ -15,15 +15,41 @@ static const char LOCK_SQL[] =
     "SELECT format('another hactl app works on %s', $1::text)"
     " WHERE NOT pg_try_advisory_lock(hashtext('hactl app'), hashtext($1))";
 
+typedef void action_fn(struct app *app);
+
+/* NULL if the words and the options fit no action. */
+static action_fn *
+choose(const struct options *o)
+{
+    const char *word = o->words[0];
+    const int n_of_restore = (o->open.time != NULL) + o->upgrade.is_undo + o->upgrade.is_finish;
+    const bool alters = o->app.locale != NULL || o->app.n_extensions > 0;
+
+    if (n_of_restore != (strcmp(word, "restore") == 0) || alters != (strcmp(word, "alter") == 0) ||
+        (o->is_dry_run && !alters) || (o->app.drops_data && strcmp(word, "remove") != 0)) {
+        return NULL;
+    }
+    return strcmp(word, "psql") == 0     ? app_psql
+           : strcmp(word, "load") == 0   ? (o->n_words == 3 ? app_load : NULL)
+           : o->n_words != 2             ? NULL
+           : strcmp(word, "dump") == 0   ? app_dump
+           : strcmp(word, "remove") == 0 ? app_remove
+           : alters                      ? app_alter
+           : o->upgrade.is_undo          ? app_undo
+           : o->upgrade.is_finish        ? app_finish
+           : o->open.time != NULL        ? app_restore
+                                         : NULL;
+}
+
 static void
-begin(struct app *app, const json_t *picture)
+begin(struct app *app, const json_t *picture, action_fn *action)
 {
     const char *name = app->name;
 
     app->primary = (struct sql_server){
         app->change.context, picture, picture_member(picture, picture_leader(picture)), &app->err};
     if (*name == '\0' || strlen(name) >= SQL_NAME_MAX || text_has_control(name) ||
-        (strchr(name, '=') == NULL &&
+        (action != app_psql && strchr(name, '=') == NULL &&
          names_contain("postgres template0 template1 hawser_loading_*", name))) {
         (void)err_set(
             &app->err,
@@ -32,16 +58,23 @@ begin(struct app *app, const json_t *picture)
     } else if (app->primary.member == NULL) {
         (void)err_set(&app->err, HA_EINVAL, "no primary takes writes; hactl status says why");
     }
-    app->control = sql_open(&app->primary, "postgres");
-    sql_run(&app->control, SQL(KEEPALIVES_SQL));
-    sql_refuse(&app->control, SQL(LOCK_SQL, name));
+    if (action != app_psql) {
+        app->control = sql_open(&app->primary, "postgres");
+        sql_run(&app->control, SQL(KEEPALIVES_SQL));
+    }
+    if (action != app_psql && action != app_dump) {
+        sql_refuse(&app->control, SQL(LOCK_SQL, name));
+    }
 }
 
 static enum exit_status
 report(struct app *app)
 {
-    const int code = app->err.code;
+    const int code = app->err.code != HA_OK && app->has_changed ? HA_EUNKNOWN : app->err.code;
 
+    if (code == HA_OK && app->done[0] == '\0') {
+        return EXIT_YES;
+    }
     app->change.has_ended = true;
     change_note(&app->change,
                 "%.300s. %s",
@@ -63,10 +96,12 @@ verb_app(struct context *c)
     const struct options *o = &c->options;
     struct app app = {.name = o->words[1]};
     struct answers answers;
+    action_fn *action = choose(o);
 
-    if (strcmp(o->words[0], "restore") != 0 ||
-        (o->open.time != NULL) + o->upgrade.is_undo + o->upgrade.is_finish != 1) {
-        (void)fputs("hactl: usage: hactl app restore NAME --time TIME | --undo | --finish\n",
+    if (action == NULL) {
+        (void)fputs("hactl: usage: hactl app restore NAME --time TIME | --undo | --finish\n"
+                    "    or: load NAME FILE; dump NAME; psql NAME [-- OPTION...];\n"
+                    "    alter NAME --locale NAME | --extension NAME; remove NAME [--drop-data]\n",
                     c->err);
         return EXIT_USAGE;
     }
@@ -78,12 +113,10 @@ verb_app(struct context *c)
     const json_t *picture = picture_ask(c, &answers);
 
     if (picture != NULL) {
-        begin(&app, picture);
+        begin(&app, picture, action);
     }
     if (picture != NULL && app.err.code == HA_OK) {
-        (o->upgrade.is_undo     ? restore_undo
-         : o->upgrade.is_finish ? restore_finish
-                                : restore_database)(&app);
+        action(&app);
     }
     sql_close(&app.control);
     status = picture == NULL ? EXIT_UNREACHABLE : report(&app);

@@ -75,6 +75,13 @@ struct open_options {
     bool is_custom;
 };
 
+struct app_options {
+    const char *locale;
+    const char *extensions[HACTL_WORDS_MAX]; /* the parser takes no more options */
+    int n_extensions;
+    bool drops_data;
+};
+
 /* NAME=VALUE of edit-config. */
 struct config_edit {
     const char *text;
@@ -132,6 +139,7 @@ struct options {
     struct query_options query;
     struct upgrade_options upgrade;
     struct open_options open;
+    struct app_options app;
 };
 
 struct agents {

@@ -169,6 +169,16 @@ take_table(const char *text, struct options *out, struct err *err)
 }
 
 static int
+take_extension(const char *text, struct options *out, struct err *err)
+{
+    out->app.extensions[out->app.n_extensions++] = text;
+    return strpbrk(text, ", ") == NULL
+               ? HA_OK
+               : err_set(
+                     err, HA_EINVAL, "--extension: allowed: one name; repeat the option for more");
+}
+
+static int
 take_dump_format(const char *text, struct options *out, struct err *err)
 {
     out->open.is_custom = strcmp(text, "custom") == 0;
@@ -245,6 +255,9 @@ static const struct option_row ROWS[] = {
 
     {"undo", 0, NULL, "/app", IN(upgrade.is_undo), "put back the database that was replaced last"},
     {"finish", 0, NULL, "/app", IN(upgrade.is_finish), "drop the replaced databases"},
+    {"locale", 0, "NAME", SOME, IN(app.locale), "alter: a locale such as C, or a language such as de-DE"},
+    {"extension", 0, "NAME", SOME, BY(take_extension), "alter: create this extension; may be repeated"},
+    {"drop-data", 0, NULL, SOME, IN(app.drops_data), "remove: also drop the database and the role"},
 
     {"member", 'm', "NODE", SOME, IN(member), "this member"},
     {"read-only", 0, NULL, SOME, IN(is_read_only), "prefer a standby"},

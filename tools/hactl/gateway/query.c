@@ -45,10 +45,8 @@ fail(struct err *err, int code, const char *message)
     return code;
 }
 
-/* A file in memory with the agents' CAs, or -1. A password goes to no server that a stranger has
- * named, so the agents must be verified themselves. */
-static int
-open_ca_file(struct context *c, struct err *err)
+int
+query_open_ca_file(struct context *c, struct err *err)
 {
     struct trust_material all = {0};
     struct answers answers;
@@ -246,7 +244,7 @@ query_connect(
     if (!address_normalise(picture_text(member, "address"), address)) {
         return err_set(err, HA_EUNREACHABLE, "the agents name a server that has no IP address");
     }
-    const int ca_fd = open_ca_file(c, err);
+    const int ca_fd = query_open_ca_file(c, err);
 
     if (ca_fd < 0) {
         return HA_EUNREACHABLE;

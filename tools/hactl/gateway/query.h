@@ -31,6 +31,10 @@ int
 query_ask(struct pg_conn *conn, const char *sql, json_t **result, struct err *err) HA_MUST_CHECK;
 void query_close(struct pg_conn *conn);
 
+/* A file in memory with the agents' CAs, or -1. A password goes to no server that a stranger has
+ * named, so the agents must be verified themselves. */
+int query_open_ca_file(struct context *c, struct err *err);
+
 /* A session with any server, by libpq's keywords and values. Close it after a failure, too.
  * HA_EAUTH: the server has asked for a clear password without TLS, and has got none. */
 int query_log_in(const char *const pairs[][2], size_t n, struct pg_conn **conn, struct err *err)

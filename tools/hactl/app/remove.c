@@ -1,0 +1,94 @@
+/*
+ * hactl app remove: ends the logins of an application, and drops its data only with --drop-data.
+ *
+ * While its data are kept, the role has the setting hawser.removed, which only superusers can give.
+ * By that mark deploy/hawser knows the application after its secrets are gone.
+ */
+#include <string.h>
+
+#include "tools/hactl/app/staging.h"
+#include "tools/hactl/app/swap.h"
+#include "tools/hactl/settings/document.h"
+
+/* clang-format off */
+static const char FOREIGN_SQL[] =
+    "SELECT format('the role %s is no application''s', rolname) FROM pg_roles WHERE rolname = $1"
+    "  AND (rolsuper OR rolname ~ '^(pg_|hawser_(agent|pooler|loader))'"
+    "   OR (rolreplication AND oid NOT IN (SELECT datdba FROM pg_database WHERE datname = $1)))"
+    " UNION ALL SELECT format('the database %s belongs to another role', datname) FROM pg_database"
+    "  WHERE datname = $1 AND pg_get_userbyid(datdba) <> $1";
+
+static const char END_LOGINS_SQL[] =
+    "SELECT format('ALTER ROLE %1$I NOLOGIN PASSWORD NULL; ALTER ROLE %1$I SET hawser.removed = on',"
+    " rolname) FROM pg_roles WHERE rolname = $1";
+
+static const char DROP_SQL[] =
+    "SELECT format('DROP DATABASE %I WITH (FORCE)', datname) FROM pg_database"
+    " WHERE datname = $1::name OR oid IN (SELECT d.oid" SWAP_KEPT ")";
+/* clang-format on */
+
+/* The primary's agent would bring back what is declared. */
+static void
+refuse_declared(struct app *app, const char *section)
+{
+    json_t *entries = NULL;
+    int64_t version;
+
+    if (app->err.code == HA_OK &&
+        document_section(&app->change, app->change.context, section, &entries, &version) !=
+            EXIT_YES) {
+        (void)err_set(&app->err, HA_EFAILED, "the agents do not tell what is declared");
+    }
+    for (size_t i = 0; i < json_array_size(entries); i++) {
+        if (strcmp(picture_text(json_array_get(entries, i), "name"), app->name) == 0) {
+            (void)err_set(
+                &app->err,
+                HA_EINVAL,
+                "that %s is declared, and would come back; first type: hactl %ss unset %s",
+                section,
+                section,
+                app->name);
+        }
+    }
+    json_decref(entries);
+}
+
+void
+app_remove(struct app *app)
+{
+    static const char END_SESSIONS[] =
+        "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = $1";
+    const bool drops = app->change.context->options.app.drops_data;
+    const struct sql *control = &app->control;
+
+    sql_refuse(control, SQL(FOREIGN_SQL, app->name));
+    if (!sql_has_row(control, SQL("SELECT FROM pg_roles WHERE rolname = $1", app->name))) {
+        app_demand_database(app);
+    }
+    refuse_declared(app, "role");
+    if (drops) {
+        refuse_declared(app, "database");
+    }
+    app_confirm(app,
+                drops ? "Drop its database and the kept former ones for good?"
+                      : "End its sessions and logins, and keep its data?");
+    app->has_changed = app->err.code == HA_OK;
+    sql_run_each(control, control, SQL(END_LOGINS_SQL, app->name));
+    sql_run(control, SQL(END_SESSIONS, app->name));
+    app_run_on_standbys(
+        app,
+        SQL("SELECT FROM pg_roles WHERE rolname = $1 AND NOT rolcanlogin", app->name),
+        SQL(END_SESSIONS, app->name));
+    staging_remove(app);
+    if (drops) {
+        sql_run_each(control, control, SQL(DROP_SQL, app->name));
+        sql_run_each(control, control, SQL("SELECT format('DROP ROLE %I', $1::text)", app->name));
+    }
+    (void)snprintf(app->done,
+                   sizeof app->done,
+                   "%s %s",
+                   app->name,
+                   drops ? "is dropped, with its role. The backups have its data until they expire"
+                         : "cannot log in any more, and its data are kept. To drop them, type the "
+                           "same command with --drop-data");
+}

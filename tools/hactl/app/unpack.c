@@ -1,0 +1,150 @@
+#include "tools/hactl/app/unpack.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/memory.h"
+#include "base/system/program.h"
+#include "base/system/small_file.h"
+#include "base/text.h"
+
+#define NOBODY 65534
+#define TOO_NEW "unsupported version" /* pg_restore's words */
+#define BY_HAND ", and give the result to this command, as a file or with - through a pipe"
+#define UTF16 "is in UTF-16, as PowerShell's > saves it; write it anew with pg_dump --file"
+
+static const struct form {
+    const char *magic;
+    const char *argv[4];
+    const char *refusal;
+} FORMS[] = {
+    /* clang-format off */
+    {"\x1f\x8b", {"gzip", "-d"}, NULL},
+    {"PGDMP", {"pg_restore", "--file=-", "--format=custom"}, NULL},
+    {"toc.dat", {"pg_restore", "--file=-", "--format=tar"}, NULL},
+    {"\xef\xbb\xbf", {"tail", "-c", "+4"}, NULL},
+    {"--\r\n", {"sed", "s/\r$//"}, NULL}, /* of Windows, or of docker exec -t */
+    {"--\r-", {NULL}, "has lines that end with CR alone; allowed: as pg_dump has written it"},
+    {"\xff\xfe", {NULL}, UTF16},
+    {"\xfe\xff", {NULL}, UTF16},
+    {"PK\x03\x04", {NULL}, "is a ZIP file; unpack it with unzip" BY_HAND},
+    {"BZh", {NULL}, "is compressed; unpack it with bzip2 -d" BY_HAND},
+    {"\3757zXZ", {NULL}, "is compressed; unpack it with xz -d" BY_HAND},
+    {"\x28\xb5\x2f\xfd", {NULL}, "is compressed; unpack it with zstd -d" BY_HAND},
+    {"\x04\x22\x4d\x18", {NULL}, "is compressed; unpack it with lz4 -d" BY_HAND},
+    /* clang-format on */
+};
+
+struct head {
+    char bytes[8];
+    size_t len;
+};
+
+/* NULL for plain SQL, or for nothing that is known. */
+static const struct form *
+read_form(int fd, struct head *head)
+{
+    *head = (struct head){0};
+    while (head->len < sizeof head->bytes - 1 && read(fd, head->bytes + head->len, 1) == 1) {
+        head->len++;
+    }
+    for (size_t i = 0; i < HA_COUNT_OF(FORMS); i++) {
+        if (text_begins(head->bytes, FORMS[i].magic)) {
+            return &FORMS[i];
+        }
+    }
+    return NULL;
+}
+
+/* Returns its output, which follows `head`: that gives a pipe back what was read of it. */
+static int
+start(struct unpack *u, int take_fd, const char *const *argv, const struct head *head)
+{
+    static char *const NO_VARIABLES[] = {NULL};
+    int ends[2];
+
+    REQUIRE(pipe2(ends, O_CLOEXEC) == 0 && small_file_write(ends[1], head->bytes, head->len),
+            "there are descriptors");
+    u->pids[u->n] = program_start(&(struct program){.argv = argv,
+                                                    .env = NO_VARIABLES,
+                                                    .input = take_fd,
+                                                    .out = ends[1],
+                                                    .errors = u->complaints,
+                                                    .uid = NOBODY,
+                                                    .gid = NOBODY,
+                                                    .death_signal = SIGKILL});
+    REQUIRE(u->pids[u->n] > 0, "there are processes");
+    u->n++;
+    (void)close(take_fd);
+    (void)close(ends[1]);
+    return ends[0];
+}
+
+void
+unpack_begin(struct unpack *u, int take_fd, const char *pg_restore, struct err *err)
+{
+    const struct form *form;
+    struct head head;
+    int fd = take_fd;
+
+    *u = (struct unpack){.complaints = memfd_create("complaints", MFD_CLOEXEC)};
+    while ((form = read_form(fd, &head)) != NULL && form->refusal == NULL &&
+           u->n < UNPACK_PROCESSES_MAX) {
+        const char *program = strcmp(form->argv[0], "pg_restore") == 0 ? pg_restore : form->argv[0];
+
+        fd = start(u, fd, (const char *const[]){"cat", NULL}, &head);
+        fd = start(u,
+                   fd,
+                   (const char *const[]){program, form->argv[1], form->argv[2], NULL},
+                   &(struct head){0});
+    }
+    if (head.len == 0 || (form != NULL && form->refusal != NULL)) {
+        (void)err_set(err, HA_EINVAL, "the dump %s", form != NULL ? form->refusal : "is empty");
+    }
+    u->sql = MUST(fdopen(fd, "r"));
+    if (head.len == 0) {
+        (void)getc(u->sql); /* so that unpack_end() sees the end */
+    }
+    while (head.len > 0) {
+        (void)ungetc((unsigned char)head.bytes[--head.len], u->sql); /* glibc takes any number */
+    }
+}
+
+/* pg_restore leaves the end of a tar file unread, so a broken pipe is no failure. */
+void
+unpack_end(struct unpack *u, struct err *err)
+{
+    const bool is_read = feof(u->sql) != 0;
+    bool has_failed = false;
+    char said[160] = "";
+
+    (void)fclose(u->sql);
+    while (u->n > 0) {
+        const pid_t pid = u->pids[--u->n];
+        int status = 0;
+
+        if (!is_read || has_failed) {
+            (void)kill(pid, SIGKILL);
+        }
+        has_failed |= waitpid(pid, &status, 0) != pid ||
+                      (status != 0 && !(WIFSIGNALED(status) && WTERMSIG(status) == SIGPIPE));
+    }
+    if (is_read && has_failed && pread(u->complaints, said, sizeof said - 1, 0) >= 0) {
+        char *line = said + strspn(said, "\n");
+
+        line[strcspn(line, "\n")] = '\0';
+        text_make_printable(line);
+        (void)err_set(err,
+                      HA_EINVAL,
+                      "the dump is %s (%s)",
+                      strstr(line, TOO_NEW) != NULL
+                          ? "of a newer major's pg_dump; try its --format=plain"
+                          : "cut short or damaged, as docker exec -t also leaves a binary one",
+                      line);
+    }
+    (void)close(u->complaints);
+}
