@@ -1,12 +1,9 @@
 # shellcheck shell=bash
-# Part of deploy/hawser: `app add`, which makes an application's role, database and secrets, and `app password`.
-#
-# The labels of the password's secret are the only record of an application, so any copy of hawser.env deploys
-# it. They have the role's SCRAM verifier too: no manager can read a secret, and an interrupted run needs it.
+# Part of deploy/hawser: the verbs of `app`. hactl does their work on the data.
 # shellcheck source=deploy/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
-label_of_secret() { docker secret inspect --format "{{index .Spec.Labels \"$2\"}}" "$1" 2>/dev/null || true; }
+of_hactl=() # the options that were typed for hactl, or for psql
 
 # The value of one row.
 as_superuser() {
@@ -16,52 +13,22 @@ as_superuser() {
 }
 has_role() { as_superuser "SELECT count(*) FROM pg_catalog.pg_roles WHERE rolname = '$1'"; }
 has_database() { as_superuser "SELECT count(*) FROM pg_catalog.pg_database WHERE datname = '$1'"; }
-
-# "" unless Swarm fills in the host for each task.
-template_of_host() { [[ $HOST_FOR_APPLICATIONS != *'{{'* ]] || echo "$HOST_FOR_APPLICATIONS"; }
-
-# $1: the role. The standard input has its URL, with any host.
-create_url_secret() {
-    local options=(--label "hawser.url.of=$1")
-    [ -z "$(template_of_host)" ] || options+=(--template-driver golang --label "hawser.host=$(template_of_host)")
-    sed "s/@[^:@]*:/@$HOST_FOR_APPLICATIONS:/" |
-        docker secret create "${options[@]}" "${STACK}_url_$1" - >/dev/null
-}
-
-url_of() { printf 'postgresql://%s:%s@:%s/%s' "$1" "$2" "$3" "$1"; }
-
-# After a change of PGPOOL_LOCAL. $1: the role; $2: the port.
-renew_url() {
-    local secret=${STACK}_url_$1 password
-    if has_secret "$secret"; then
-        [ "$(label_of_secret "$secret" hawser.host)" != "$(template_of_host)" ] || return 0
-        if ! docker secret rm "$secret" >/dev/null 2>&1; then
-            warn "the secret $secret has the former host, and Docker changes no secret that is in use. Remove the" \
-                "application's service, repeat this command, and deploy the application again"
-            return
-        fi
-    fi
-    password=$(trap end_session EXIT; print_secret "${STACK}_password_$1")
-    [ -n "$password" ] || die "the password of $1 cannot be read; repeat this command"
-    url_of "$1" "$password" "$2" | create_url_secret "$1"
-}
+IS_REMOVED="'hawser.removed=on' = ANY (rolconfig)" # tools/hactl/app/remove.c
+is_removed() { as_superuser "SELECT count(*) FROM pg_catalog.pg_roles WHERE rolname = '$1' AND $IS_REMOVED"; }
 
 # The password's secret comes last, so a URL without it is of an interrupted run. $1: the role; $2: the port.
 create_app_secrets() {
-    local password verifier role database
+    local role database
     role=$(has_role "$1") database=$(has_database "$1")
-    [ "$role$database" = 00 ] ||
+    [[ $role$database = 00 || $(is_removed "$1") = 1 ]] ||
         die "a role or a database $1 exists, which this command has not made; nothing was changed. Choose another name"
     ! has_secret "${STACK}_password_$1" ||
         die "the secret ${STACK}_password_$1 exists, perhaps in other capitals; nothing was changed." \
             "Choose another name"
     [ "$(label_of_secret "${STACK}_url_$1" hawser.url.of)" != "$1" ] || docker secret rm "${STACK}_url_$1" >/dev/null
-    password=$(random_text)
-    verifier=$(printf '\0%s' "$password" |
-        docker run --rm -i --network none --log-driver none --entrypoint "$HADEPLOY" "$reader" verifier)
-    url_of "$1" "$password" "$2" | create_url_secret "$1"
-    printf %s "$password" | docker secret create --label "hawser.app.of=$STACK" --label "hawser.app=$1" \
-        --label "hawser.verifier=$verifier" "${STACK}_password_$1" - >/dev/null
+    choose_password
+    create_secret_of url "$@"
+    create_secret_of password "$@"
 }
 
 create_role_and_database() {
@@ -73,6 +40,9 @@ create_role_and_database() {
     if [ "$has" = 0 ]; then
         as_superuser "CREATE ROLE \"$1\" LOGIN CONNECTION LIMIT ${HAWSER_APP_CONNECTIONS:--1}
             PASSWORD '$verifier'" >/dev/null
+    elif has=$(is_removed "$1") || exit; [ "$has" = 1 ]; then
+        as_superuser "ALTER ROLE \"$1\" LOGIN PASSWORD '$verifier'; ALTER ROLE \"$1\" RESET hawser.removed" >/dev/null
+        say "the role $1 was removed, and can log in to its former data again"
     else
         say "the role $1 exists, and keeps its password"
     fi
@@ -88,7 +58,11 @@ create_role_and_database() {
     ! hactl_in_session hba </dev/null 2>/dev/null | grep -w reject >/dev/null ||
         warn "the declared access rules reject some clients. If they refuse this role, type:" \
             "hactl hba insert 1 'host \"$1\" \"$1\" all scram-sha-256'"
-    end_session
+}
+
+# $1: the application; then more options.
+alter_app() {
+    [ ${#of_hactl[@]} -eq 0 ] || run_in_session app alter "$@" "${of_hactl[@]}" ${option[force]:+--force}
 }
 
 # $1: the role; $2: the network; $3: the port.
@@ -128,3 +102,75 @@ print_password() {
     print_secret "$1"
     echo
 } >&3
+
+# $1: the applications that have secrets. A verifier is known by its salt, which is no secret.
+list_apps() {
+    local name verifier known=''
+    for name in $1; do
+        verifier=$(label_of_secret "${STACK}_password_$name" hawser.verifier | cut -d '$' -f 2)
+        known+=", ('$name', '${verifier//[^A-Za-z0-9+\/=:]/}')"
+    done
+    doing ''
+    hactl_in_session query --pinned -d postgres --format pretty -f - >&3 <<END
+SELECT coalesce(rolname, app) AS application, pg_size_pretty(pg_database_size(d.oid)) AS size,
+    coalesce(j->>'datlocale', j->>'daticulocale', datcollate) AS locale,
+    (SELECT count(*) FROM pg_stat_activity WHERE usename = rolname) AS sessions,
+    CASE WHEN $IS_REMOVED THEN 'removed; its data are kept'
+        WHEN d.oid IS NULL THEN 'incomplete; repeat app add, or app remove'
+        WHEN NOT a.rolcanlogin THEN 'its role has NOLOGIN'
+        WHEN salt = split_part(a.rolpassword, '$', 2) THEN 'ok'
+        ELSE 'its password was set by other means; app password --new renews the secrets' END AS state
+FROM (VALUES (NULL::name, '')$known) known (app, salt)
+    FULL JOIN (pg_roles JOIN pg_authid a USING (rolname)) ON rolname = app
+    LEFT JOIN pg_database d ON datname = rolname, to_jsonb(d) j
+WHERE app IS NOT NULL OR $IS_REMOVED ORDER BY 1
+END
+}
+
+# $1: the role; $2: the secret with its password, if it has one. PGPASSWORD takes that one's place.
+open_psql() {
+    [[ -z $2 || -n ${PGPASSWORD:-} ]] || PGPASSWORD=$(trap end_session EXIT; print_secret "$2")
+    need_session
+    export PGPASSWORD
+    passed=${PGPASSWORD:+PGPASSWORD} run_in_session app psql "$1" -- "${of_hactl[@]}" >&3
+}
+
+check_dump_file() {
+    local file=${option[file]}
+    case ${option[action]}:$file in
+    dump:-) [ ! -t 1 ] || die "app dump NAME FILE" ;;
+    load:-) [ ! -t 0 ] || die "app load NAME FILE" ;;
+    dump:*) [ ! -e "$file" ] || die "$file exists, and is not overwritten; allowed: a new file" ;;
+    load:*) [[ -r $file && ! -d $file ]] || die "$file: no readable file; pg_restore --file makes one of a directory" ;;
+    esac
+}
+
+# A dump that is not whole never has the file's name.
+dump_app() {
+    local file=${option[file]}
+    if [ "$file" = - ]; then
+        run_in_session app dump "$1" </dev/null >&3
+        return
+    fi
+    umask 077
+    if ! { run_in_session app dump "$1" </dev/null >"$file.part" && sync "$file.part"; }; then
+        rm -f "$file.part"
+        die "$file was not written"
+    fi
+    mv "$file.part" "$file"
+    say "wrote $file ($(du -h "$file" | cut -f 1)), which pg_restore and app load read"
+}
+
+load_app() {
+    [ "${option[file]}" = - ] || exec <"${option[file]}"
+    run_in_session app load "$1" - >&3
+}
+
+# $1: the application; $2: "" if it has no secret.
+remove_app() {
+    local has
+    has=$(has_role "$1")
+    [[ -n $2 || $(is_removed "$1") = 1 ]] || die "app remove $1: no such application: $(me app list)"
+    [ "$has" = 0 ] || run_in_session app remove "$1" "${of_hactl[@]}" ${option[force]:+--force} >&3
+    remove_app_secrets "$1"
+}

@@ -21,7 +21,7 @@ declare -A option=([env_file]=$here/hawser.env [resolve]=always [lost]='not aske
     [image_of_database]=$RELEASE_DATABASE_IMAGE [image_of_pgpool]=$RELEASE_PGPOOL_IMAGE
     [image_of_pgbouncer]=$RELEASE_PGBOUNCER_IMAGE [image_of_haproxy]=haproxy:2.6)
 for key in env_py gateway witness wait print force replace new_cluster new_collations ssh_user from step undo \
-    restore_to restore_by cluster saved_cluster timeline finish zone \
+    restore_to restore_by cluster saved_cluster timeline finish zone action file new \
     backup backup_key s3_endpoint s3_region notify failover registry \
     verb name options updates brings trusts_new_hosts has_release has_waited stage rotation_step cluster_id ca; do
     option[$key]=''

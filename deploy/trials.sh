@@ -7,6 +7,7 @@ TRIAL_SECONDS=60
 session=''         # a container on this manager in which hactl is the operator and the superuser
 session_service='' # its service, if it is no database's
 hactl_run=()       # the container of a long hactl, and the file with its process
+passed=''          # the name of a variable that this hactl gets
 
 # $1: the image; $2: its memory; then options of `docker run`. The engine may be on another machine, so the
 # container gets configs and init scripts on its standard input.
@@ -127,12 +128,13 @@ in_task() (
 
 # The arguments are options of the service.
 begin_session() {
-    local id
+    local id seconds=900 # for a service that nobody removes
+    [ -z "${option[action]}" ] || seconds=infinity # `app` takes as long as the data need
     doing "starting a task on this node"
     end_session
     session_service=${STACK}_check_$$_session
     id=$(create_task --name "$session_service" --read-only --mount type=tmpfs,target=/tmp "$(on_this_node)" \
-        --stop-signal KILL --entrypoint sleep "$@" "$reader" 900) || no_answer
+        --stop-signal KILL --entrypoint sleep "$@" "$reader" "$seconds") || no_answer
     session=$(await_container "$id")
 }
 
@@ -164,21 +166,22 @@ print_secret() {
 
 # Runs hactl $2... in the container $1. Docker passes no signal on, so end_hactl does.
 run_in_database() {
-    local terminal=() status=0
-    [[ ! -t 0 || ! -t 1 ]] || terminal=(-t)
+    local options=(${passed:+-e "$passed"}) status=0
+    [[ ! -t 0 || ! -t 1 ]] || options+=(-t)
     doing ''
-    hactl_run=("$1" "/run/hawser/hactl-$$-$RANDOM")
+    hactl_run=("$1" "/dev/shm/hactl-$$-$RANDOM")
     # shellcheck disable=SC2016 # for the shell in the container
-    docker exec -i "${terminal[@]}" "$1" sh -c 'echo $$ >"$0" && exec hactl "$@"' "${hactl_run[1]}" "${@:2}" ||
+    docker exec -i "${options[@]}" "$1" sh -c 'echo $$ >"$0" && exec hactl "$@"' "${hactl_run[1]}" "${@:2}" ||
         status=$?
     end_hactl
     return "$status"
 }
+run_in_session() { run_in_database "$session" "$@"; }
 
 end_hactl() {
     # shellcheck disable=SC2016 # the same
     [ ${#hactl_run[@]} -eq 0 ] || docker exec "${hactl_run[0]}" sh -c \
-        'read -r pid <"$0"; rm "$0"; grep -qx hactl "/proc/$pid/comm" && kill "$pid"' \
+        'read -r pid <"$0"; rm "$0"; grep -qxE "hactl|psql" "/proc/$pid/comm" && kill "$pid"' \
         "${hactl_run[1]}" 2>/dev/null || true
     hactl_run=()
 }

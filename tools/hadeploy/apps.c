@@ -1,5 +1,5 @@
 /*
- * `app add`, `app password` and `save`: the verbs that work with the deployed stack's secrets.
+ * `app` and `save`: the verbs that work with the deployed stack's secrets.
  */
 #include <string.h>
 
@@ -57,35 +57,70 @@ port_for_applications(const char *gateway)
                                                            : "PGBOUNCER_SESSION_PORT");
 }
 
+/* The scripts put it into SQL as it is. */
+static const char *
+checked_name(void)
+{
+    const int most = SECRET_NAME_MAX - (int)strlen(of_stack("password_"));
+    const char *name = get("name");
+
+    if (!matches(name, "^[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$") || (int)strlen(name) > most) {
+        DIE("app %s: the name is that of Docker secrets too; allowed: up to %d letters and "
+            "digits, with _, . or - between them",
+            get("action"),
+            most);
+    }
+    return name;
+}
+
+static void
+demand_stack(const struct deployment *d)
+{
+    if (!stack_runs(d)) {
+        DIE("the stack %s does not run; first type: %s", get("STACK"), me("deploy --wait"));
+    }
+}
+
+static void
+advise_to_save(void)
+{
+    if (is_set("HA_BACKUP")) {
+        TELL("say to keep that secret outside the cluster too: %s", me("save FILE"));
+    }
+}
+
+/* The file may have the setting before the gateways do. */
+static bool
+keeps_copies(const struct deployment *d)
+{
+    return same(items(d->gateways)[0], "pgpool") &&
+           !same(fact(variables_of(service_of(d, "pgpool")), "PGPOOL_SCRAM"), "all");
+}
+
 void
 verb_add_app(struct deployment *d)
 {
     prepare_as_deployed(d);
-    const int most = SECRET_NAME_MAX - (int)strlen(of_stack("password_"));
     const char *gateway = items(d->gateways)[0];
-    const char *name = get("name");
+    const char *name = checked_name();
 
-    if (!matches(name, "^[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$") || (int)strlen(name) > most) {
-        DIE("app add: the name is that of Docker secrets too; allowed: up to %d letters and "
-            "digits, with _, . or - between them",
-            most);
-    }
     if (names_contain("pg_* public none", name)) {
         DIE("app add %s: PostgreSQL reserves that name", name);
     }
-    if (!stack_runs(d)) {
-        DIE("the stack %s does not run; first type: %s", get("STACK"), me("deploy --wait"));
-    }
-    if (same(gateway, "pgpool")) {
+    demand_stack(d);
+    if (keeps_copies(d)) {
         refuse_other_changes(d);
     }
     STEP("need_session");
+    STEP("quietly", "alter_app", name, "--dry-run");
     if (!names_contain(applications(d), name)) {
         STEP("create_app_secrets", name, port_for_applications(gateway));
     }
     STEP("create_role_and_database", name);
+    STEP("alter_app", name);
+    STEP("end_session");
     STEP("renew_url", name, port_for_applications(gateway));
-    if (same(gateway, "pgpool")) {
+    if (keeps_copies(d)) {
         STEP("decide", "admit_apps");
     }
     TELL("say the role %s owns the database %s, and has its password in the secret %s%s",
@@ -93,9 +128,7 @@ verb_add_app(struct deployment *d)
          name,
          of_stack("password_"),
          name);
-    if (is_set("HA_BACKUP")) {
-        TELL("say to keep that secret outside the cluster too: %s", me("save FILE"));
-    }
+    advise_to_save();
     STEP("print_app",
          name,
          local_is_on(d) ? local_network() : of_stack("default"),
@@ -114,17 +147,65 @@ verb_admit_apps(struct deployment *d)
     STEP("wait_updated", "pgpool", "running");
 }
 
-void
-verb_app_password(struct deployment *d)
+/* An interrupted `password --new` may have left only the copies. */
+static bool
+has_any_secret(const struct deployment *d)
 {
-    prepare_as_deployed(d);
-    const char *secret = of_stack(format("password_%s", get("name")));
+    const json_t *row;
+    const char *secret;
 
-    if (!names_contain(applications(d), get("name")) || !has_secret(d, secret)) {
+    json_object_foreach(d->secrets, secret, row)
+    {
+        if (is("STACK", text_at(row, 1)) && is("name", text_at(row, 2))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void
+print_or_renew_password(const struct deployment *d, const char *secret)
+{
+    if (is_set("new") ? !has_any_secret(d) : *secret == '\0') {
         DIE("app password: no such application; allowed: %s",
             *applications(d) != '\0' ? applications(d) : "none");
     }
-    STEP("print_password", secret);
+    if (!is_set("new")) {
+        STEP("print_password", secret);
+        return;
+    }
+    demand_stack(d);
+    STEP("need_session");
+    STEP("renew_password", checked_name(), port_for_applications(items(d->gateways)[0]));
+    advise_to_save();
+}
+
+/* psql, dump and load also serve a database that `app add` has not made. */
+void
+verb_use_app(struct deployment *d)
+{
+    prepare_as_deployed(d);
+    const char *name = get("name");
+    const char *secret = of_stack(format("password_%s", name));
+
+    secret = has_any_secret(d) && has_secret(d, secret) ? secret : "";
+    if (is("action", "password")) {
+        print_or_renew_password(d, secret);
+        return;
+    }
+    demand_stack(d);
+    if (is("action", "psql")) {
+        STEP("open_psql", name, secret);
+        return;
+    }
+    STEP("need_session");
+    if (is("action", "list")) {
+        STEP("list_apps", applications(d));
+    } else if (is("action", "remove")) {
+        STEP("remove_app", checked_name(), has_any_secret(d) ? "1" : "");
+    } else {
+        STEP(is("action", "dump") ? "dump_app" : "load_app", name);
+    }
 }
 
 void

@@ -289,7 +289,7 @@ void verb_deploy(struct deployment *d);
 void verb_rotate(struct deployment *d);
 void verb_add_app(struct deployment *d);
 void verb_admit_apps(struct deployment *d);
-void verb_app_password(struct deployment *d);
+void verb_use_app(struct deployment *d);
 void verb_restore(struct deployment *d);
 void verb_restore_app(struct deployment *d);
 void verb_save(struct deployment *d);

@@ -88,7 +88,6 @@ static const struct {
 } VERBS[] = {
     {"add_app", verb_add_app},
     {"admit_apps", verb_admit_apps},
-    {"app_password", verb_app_password},
     {"check", verb_check_stack},
     {"declare", declare},
     {"deploy", verb_deploy},
@@ -105,6 +104,7 @@ static const struct {
     {"rotate", verb_rotate},
     {"save", verb_save},
     {"secrets", make_secrets},
+    {"use_app", verb_use_app},
     {"watch", watch},
 };
 

@@ -15,7 +15,8 @@ keeps_haproxy(const struct deployment *d)
     const json_t *pgpool = swarm_find(d->swarm.services, "Spec.Name", format("%s_pgpool", stack));
 
     return !is_set("gateway") &&
-           (is_set("updates") || names_contain("add_app admit_apps restore", get("verb"))) &&
+           (is_set("updates") ||
+            names_contain("add_app admit_apps use_app restore", get("verb"))) &&
            names_contain(get("services"), format("%s_haproxy", stack)) &&
            below(pgpool, "Spec.Mode.Global") == NULL &&
            picture_int(pgpool, "Spec.Mode.Replicated.Replicas") == 0;

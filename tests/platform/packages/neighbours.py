@@ -123,10 +123,15 @@ class Miniflux:
                     "ports": [{"target": 8080, "published": 8080, "mode": "host"}],
                     "deploy": {"endpoint_mode": "dnsrr",
                                "placement": {"constraints": [f"node.hostname == {node.name}"]}}}
+        self.stack, self.service = stack, f"reader_{next(iter(stack['services']))}"
+        self.deploy()
+
+    def deploy(self):
+        node = self.node
         node.docker("stack", "deploy", "--resolve-image", "never", "-c", "-", "reader",
-                    input=json.dumps(stack))
+                    input=json.dumps(self.stack))
         labs.wait_for("Miniflux", lambda: self.ask("/v1/me"), 180, 1, saw=lambda: node.docker(
-            "service", "logs", "reader_shop", check=False, seconds=20))
+            "service", "logs", self.service, check=False, seconds=20))
 
     def ask(self, path, *options):
         done = self.lab.client("curl", "-sf", "-m", "20", "-u", ADMIN, *options,

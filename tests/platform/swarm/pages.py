@@ -18,6 +18,7 @@ ROUTINE = "docs/guide/maintenance.md"
 PROBLEMS = "docs/guide/problems.md"
 RECOVERY = "docs/guide/get-data-back.md"
 UPGRADES = "docs/guide/upgrades.md"
+ROLES = "docs/guide/roles.md"
 MEMBERS = "docs/guide/members.md"
 SITES = "docs/guide/disaster-recovery.md"
 # A status may say "no primary" (1) or "not ready" (5), and a member may be missing from a log (1).
