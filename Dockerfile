@@ -10,7 +10,7 @@
 #   DEBIAN=bookworm               Debian 12: PostgreSQL 15, Pgpool-II 4.3, PgBouncer 1.18
 #   DEBIAN=sid                    for the target pgpool: Debian's unstable, with Pgpool-II 4.7
 #   BASE=postgres:16              on top of another image that is based on Debian
-#   EXTENSIONS="postgis pgvector" more packages; LOCALES=de_DE.UTF-8, JIT=on
+#   EXTENSIONS="postgis pg_cron"  more packages; LOCALES=de_DE.UTF-8, JIT=on
 #
 # --build-arg BASE=debian@sha256:DIGEST pins the base image, and `--target sbom --output DIRECTORY`
 # writes the images' bills of materials: docs/guide/security.md.

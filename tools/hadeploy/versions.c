@@ -83,6 +83,16 @@ check_data(const struct image *image, const json_t *had, const json_t *wanted)
     }
 }
 
+/* A major upgrade replaces postgresql-17-pgvector by postgresql-18-pgvector. */
+static const char *
+without_major(const char *name)
+{
+    int len = 0;
+
+    (void)sscanf(name, "postgresql-%*[0-9]-%n", &len);
+    return name + len;
+}
+
 /* Release files that were made with other arguments have the same names. */
 static void
 check_arguments(const json_t *former, const json_t *had, const json_t *wanted, bool is_refused)
@@ -90,9 +100,14 @@ check_arguments(const json_t *former, const json_t *had, const json_t *wanted, b
     const char *lacking = "";
 
     for (char **list = items("EXTENSIONS LOCALES"); *list != NULL; list++) {
+        const char *kept = "";
+
+        for (char **name = items(fact(wanted, *list)); *name != NULL; name++) {
+            kept = with(kept, " ", without_major(*name));
+        }
         for (char **name = items(fact(had, *list)); *name != NULL; name++) {
             lacking =
-                names_contain(fact(wanted, *list), *name) ? lacking : with(lacking, ", ", *name);
+                names_contain(kept, without_major(*name)) ? lacking : with(lacking, ", ", *name);
         }
     }
     if (*lacking != '\0') {

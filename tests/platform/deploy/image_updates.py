@@ -137,6 +137,16 @@ def an_update_names_an_own_image_and_refuses_damage_and_a_lost_extension():
         check(len(swarm.history) == n_deployments, "it was deployed all the same")
 
 
+def an_extension_for_another_major_is_not_called_lost():
+    with deployed() as swarm:
+        for day, major in (2, "17"), (3, "18"):
+            swarm.add_image(f"mine:{major}", day,
+                            description=DESCRIPTION + EXTENSION.replace("17", major))
+            said = swarm.hawser("deploy", HAWSER_DATABASE_IMAGE=f"mine:{major}")
+            if "image lacks" in said:
+                yield said
+
+
 @contextlib.contextmanager
 def with_client(swarm, line):
     real = swarm.env["CLIENT"]
@@ -245,6 +255,7 @@ CHECKS = (init_keeps_a_week_unless_the_owner_has_a_retention,
           an_update_takes_the_variables_and_their_files_from_the_swarm,
           an_update_goes_through_the_registry_of_the_file,
           an_update_names_an_own_image_and_refuses_damage_and_a_lost_extension,
+          an_extension_for_another_major_is_not_called_lost,
           a_survey_that_is_cut_short_or_times_out_refuses_the_deployment,
           an_update_that_breaks_off_at_any_step_can_be_repeated,
           docker_reads_no_file_of_this_machine, a_restart_waits_for_a_standby_that_replays,

@@ -12,6 +12,12 @@ LIMITS_MB = {"database": 380, "pgpool": 120, "pgbouncer": 120}
 LABELS = ("title", "description", "licenses", "version", "revision", "base.name")
 POLICY = ("HA_FAILOVER", "HA_SYNC")
 PAGE = "docs/install/compose.md"
+NEAREST_VECTOR = """cd /tmp
+runuser -u postgres -- sh -ec 'initdb -N -A trust data; pg_ctl -D data -l log start' >/dev/null
+psql -qAt -U postgres -c 'CREATE EXTENSION vector' \\
+    -c "SELECT '[3,4]'::vector <-> '[0,0]', pg_jit_available()"
+find /usr/lib -name 'libLLVM*' -o -name '*.bc'
+"""
 
 
 def check_images(machine, note, major, tag="latest", args=()):
@@ -33,8 +39,10 @@ def check_images(machine, note, major, tag="latest", args=()):
 
 @scenario
 def the_images_are_small_and_labelled(machine, note):
-    """Debian 13 with PostgreSQL 17."""
+    """Debian 13 with PostgreSQL 17 and pgvector, and without the JIT compiler."""
     check_images(machine, note, 17)
+    said = machine.run_in(machine.build("database"), NEAREST_VECTOR)
+    check(said == "5|f", f"the distance, and what there is of the JIT compiler: {said}")
 
 
 def lines_of(heading):
