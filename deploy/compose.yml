@@ -72,12 +72,13 @@ services:
         umask 377
         cd /secrets
         if [ ! -s superadmin_pass ]; then
-            rm -f starting
+            rm -f starting /gateway/starting
             echo 'export HA_SYNC=$${HA_SYNC:-quorum} HA_SHORT_LEASE_MS=$${HA_SHORT_LEASE_MS:-500}' >starting
             echo 'export HA_STATEMENT_RESERVE=$${HA_STATEMENT_RESERVE:-auto}' >>starting
             echo 'export HA_DIVERGED=$${HA_DIVERGED:-acknowledged}' >>starting
             echo '[ "$$PGBACKREST_REPO1_RETENTION_FULL" ] || export HA_BACKUP_KEEP=$${HA_BACKUP_KEEP:-7d}' >>starting
-            sync starting
+            echo 'export PGPOOL_SCRAM=$${PGPOOL_SCRAM:-all}' >/gateway/starting
+            sync starting /gateway/starting
         fi
         for name in superadmin_pass replication_pass ha_secret observer_secret operator_secret \
             breakglass_secret pooler_secret pcp_pass; do
@@ -119,7 +120,8 @@ services:
       HA_GATEWAY_NAMES: pgpool,localhost
       PGPOOL_READ_PORT: 9998
       HA_GATEWAY_LOGINS: strict
-      PGPOOL_SCRAM: ${PGPOOL_SCRAM:-all}
+      PGPOOL_SCRAM: ${PGPOOL_SCRAM:-}
+    command: [sh, -ec, '[ ! -e /run/secrets/starting ] || . /run/secrets/starting; exec /usr/sbin/hapool']
     cap_add: [CHOWN, DAC_OVERRIDE, KILL, SETGID, SETUID]
     networks: {members: {ipv4_address: 10.74.20.20}}
     volumes: ["gateway-secrets:/run/secrets:ro"]

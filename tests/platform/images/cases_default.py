@@ -62,7 +62,7 @@ def check_as_confined_as_the_stack(machine):
         modes = machine.exec(service, "sh", "-c", "stat -c '%a %U' /run/secrets/*").stdout
         check(set(modes.splitlines()) == {"400 root"}, f"the secrets of {service}: {modes}")
     known = machine.exec("pgpool", "ls", "/run/secrets").stdout.split()
-    check(known == ["pcp_pass", "pooler_secret"], f"the gateway has {known}")
+    check(known == ["pcp_pass", "pooler_secret", "starting"], f"the gateway has {known}")
 
 
 @only_full
