@@ -10,7 +10,9 @@
 #include <errno.h>
 #include <limits.h>
 #include <netdb.h>
+#include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -110,12 +112,60 @@ tls_connect(SSL *ssl)
     return call_openssl("SSL_connect", ssl);
 }
 
-static bool
-use_file(SSL *ssl, const char *path)
+/* OpenSSL is slow to parse a key, so each version of the file is parsed once. Returns what
+ * holds the last good version, or NULL. */
+static SSL_CTX *
+read_certificate(void)
 {
-    SSL_certs_clear(ssl);
-    return SSL_use_certificate_chain_file(ssl, path) == 1 &&
-           SSL_use_PrivateKey_file(ssl, path, SSL_FILETYPE_PEM) == 1;
+    static SSL_CTX *parsed;
+    static struct stat version;
+    const char *path = getenv("HAPOOL_PEM");
+    struct stat now;
+
+    if (path == NULL || stat(path, &now) != 0 ||
+        (now.st_ino == version.st_ino && now.st_mtim.tv_sec == version.st_mtim.tv_sec &&
+         now.st_mtim.tv_nsec == version.st_mtim.tv_nsec)) {
+        return parsed;
+    }
+    SSL_CTX *next = SSL_CTX_new(TLS_server_method());
+
+    if (next != NULL && SSL_CTX_use_certificate_chain_file(next, path) == 1 &&
+        SSL_CTX_use_PrivateKey_file(next, path, SSL_FILETYPE_PEM) == 1 &&
+        SSL_CTX_check_private_key(next) == 1) {
+        SSL_CTX_free(parsed);
+        parsed = next;
+        version = now;
+    } else { /* the file was replaced between the certificate and the key */
+        SSL_CTX_free(next);
+        ERR_clear_error();
+    }
+    return parsed;
+}
+
+/* Many children serve only one client, so the main process parses for them. */
+static void
+prepare_fork(void)
+{
+    (void)read_certificate();
+}
+
+__attribute__((constructor)) static void
+begin(void)
+{
+    (void)pthread_atfork(prepare_fork, NULL, NULL);
+}
+
+static void
+use_certificate(SSL *ssl)
+{
+    SSL_CTX *parsed = read_certificate();
+    STACK_OF(X509) *chain = NULL;
+
+    if (parsed != NULL && SSL_CTX_get0_chain_certs(parsed, &chain) == 1) {
+        SSL_certs_clear(ssl);
+        (void)SSL_use_cert_and_key(
+            ssl, SSL_CTX_get0_certificate(parsed), SSL_CTX_get0_privatekey(parsed), chain, 1);
+    }
 }
 
 bool
@@ -162,11 +212,7 @@ has_protocol(const SSL *ssl)
 bool
 tls_accept(SSL *ssl, bool is_direct)
 {
-    const char *path = getenv("HAPOOL_PEM");
-
-    if (path != NULL && !use_file(ssl, path)) {
-        (void)use_file(ssl, path); /* it was replaced between the certificate and the key */
-    }
+    use_certificate(ssl);
     SSL_CTX_set_alpn_select_cb(SSL_get_SSL_CTX(ssl), choose_protocol, NULL);
     frontend.ssl = ssl;
     if (!call_openssl("SSL_accept", ssl) || (is_direct && !has_protocol(ssl))) {
