@@ -8,6 +8,8 @@
 
 #include "postgres.h"
 
+#include <sys/stat.h>
+
 #include "access/xact.h"
 #include "catalog/pg_database.h"
 #include "libpq/auth.h"
@@ -53,6 +55,17 @@ has_password(const char *role)
     return get_role_password(role, &why) != NULL;
 }
 
+/* Beside a broken file of settings, a reload takes pg_hba.conf and leaves PgReloadTime alone. */
+static bool
+may_have_reloaded(void)
+{
+    struct stat rules;
+
+    return PgReloadTime != loaded_at_login || stat(HbaFileName, &rules) != 0 ||
+           time_t_to_timestamptz(rules.st_mtim.tv_sec) + rules.st_mtim.tv_nsec / 1000 >
+               PgReloadTime;
+}
+
 static const char *
 show_outdated(void)
 {
@@ -65,8 +78,8 @@ show_outdated(void)
     }
 #endif
     AcceptInvalidationMessages(); /* a standby may have waited for replay in this statement */
-    const bool is_current = has_password(MyProcPort->user_name) && !has_catalog_changed &&
-                            PgReloadTime == loaded_at_login;
+    const bool is_current =
+        has_password(MyProcPort->user_name) && !has_catalog_changed && !may_have_reloaded();
 
     return is_current ? "off" : "on";
 }

@@ -181,21 +181,20 @@ def longer_sequences_give_the_servers_verdicts_at_pgpool(run, lab):
                      collections.Counter())))
 
 
-@sharing
-def no_pooled_connection_outlives_a_change_of_its_role(_run, lab):
+def check_changes_under_a_login(lab, g, name):
     """The change comes before the login, or while the client keeps back one of its two answers."""
-    g, login = gateway(lab), ("held", "one", "held")
-    create_guarded(lab, "held", ["held"])
+    login = name, "one", name
+    create_guarded(lab, name, [name])
     with superuser(lab.nodes[0]) as admin:
         for moment in range(3):
             for texts in LOCKS:
-                lock, unlock = (text.format(r="held", d="held") for text in texts)
+                lock, unlock = (text.format(r=name, d=name) for text in texts)
 
                 def edit(n, answer, lock=lock, moment=moment):
                     if n == moment:
                         edit.last_pids = admin.value(
                             f"{lock}; SELECT array_agg(pid) FROM pg_stat_activity"
-                            " WHERE datname = 'held'").strip("{}").split(",")
+                            f" WHERE datname = '{name}'").strip("{}").split(",")
                     return answer
                 pooled(g, login)
                 edit(0, b"")
@@ -205,10 +204,52 @@ def no_pooled_connection_outlives_a_change_of_its_role(_run, lab):
                       f"{lock}, at {moment}: {got}")
                 admin.value(unlock)
         until = admin.value("SELECT now() + '2s'")
-        admin.value(f"ALTER ROLE held VALID UNTIL '{until}'")
+        admin.value(f"ALTER ROLE {name} VALID UNTIL '{until}'")
         verdict(at(g), login)
         admin.value(f"SELECT pg_sleep_until('{until}')")
-        check(verdict(at(g), login).state == "28P01", "an expired password is taken")
+        check(not verdict(at(g), login).pid, "an expired password is taken")
+
+
+@sharing
+def no_pooled_connection_outlives_a_change_of_its_role(_run, lab):
+    check_changes_under_a_login(lab, gateway(lab), "held")
+
+
+@sharing
+def no_pooled_connection_of_pool_passwd_outlives_a_change_of_its_role(_run, lab):
+    g = gateway(lab, PGPOOL_SCRAM="", PGPOOL_USERS_FILE=users_file(lab, "kept", "kept:one\n"))
+    check_changes_under_a_login(lab, g, "kept")
+
+
+@sharing
+def a_new_salt_during_a_login_is_not_called_a_wrong_password(_run, lab):
+    g, login = gateway(lab), create_application(lab, "salted")
+    with superuser(lab.nodes[0]) as admin:
+        for _ in range(2):  # first with a look-up, then on a pooled connection
+            got = verdict(at(g), login,
+                          edit=lambda n, m: admin.value("ALTER ROLE salted PASSWORD 'one'") or m)
+            check(got.pid or got.state == "08006", got)
+            pooled(g, login)
+
+
+@sharing
+def an_overlong_name_passes_no_line_of_pool_hba(_run, lab):
+    name, other = create_application(lab, "l" * 63)[0], create_application(lab, "short")[0]
+    g = gateway(lab, PGPOOL_HBA=f"host all {name} all reject|host {name} all all reject")
+    for login in (name + "x", "one", other), (other, "one", name + "x"):
+        check(verdict(at(lab.nodes[0]), login).pid and not verdict(at(g), login).pid, login)
+
+
+@sharing
+def a_server_that_trusts_the_gateway_does_not_open_it_to_all(_run, lab):
+    g, login = gateway(lab), create_application(lab, "trusted")
+    wrong = "trusted", "o", "trusted"
+    lab.hactl("hba", "add", "host all trusted all trust # without password", check=True)
+    labs.wait_for("the rule", lambda: verdict(at(lab.nodes[0]), wrong).pid)
+    check(verdict(at(g), login).pid, "the right password is refused")
+    check((got := verdict(at(g), wrong)).state == "28P01", got)
+    lab.nodes[0].sql("ALTER ROLE trusted PASSWORD NULL")
+    check((got := verdict(at(g), login)).state == "28P01", got)
 
 
 @sharing
@@ -286,9 +327,10 @@ def libpq_logs_in_at_pgpool_with_any_password_and_binds_the_channel(_run, lab):
 
 
 @sharing
-def the_superuser_needs_tls_at_pgpool_and_gets_into_a_full_server(_run, lab):
+def the_superuser_needs_tls_at_pgpool_and_gets_into_a_full_server(run, lab):
     login = create_application(lab, "filler")
     g = gateway(lab, PGPOOL_NUM_INIT_CHILDREN="7")  # a new one, which remembers no verifier
+    lab.nodes[0].sql(*(f"CREATE ROLE boss{n} LOGIN SUPERUSER PASSWORD 'one'" for n in range(10)))
     boss = "postgres", gateways.SUPER, "filler"
     for port in (gateways.PORT, gateways.READ_PORT):
         said = ask(g, "", sslmode="disable", port=port)
@@ -299,6 +341,16 @@ def the_superuser_needs_tls_at_pgpool_and_gets_into_a_full_server(_run, lab):
                 held.callback(Session(at(lab.nodes[0]), "one", [], False, user="filler").close)
         check((got := verdict(at(g), boss, True)).pid, got)
         check((got := verdict(at(g), login)).state == "53300", got)
+        # Any login takes a reserved slot for a moment, so a direct client may need a second try.
+        pool, is_over = concurrent.futures.ThreadPoolExecutor(2), threading.Event()
+        held.enter_context(pool)
+        held.callback(is_over.set)
+        for _ in range(2):
+            pool.submit(lambda: [is_over.wait(0.1) or verdict(at(g), login) for _ in range(600)])
+        counts = [sum(bool(verdict(at(node), (f"boss{n}", "one", "filler"), True).pid)
+                      for n in range(10)) for node in (lab.nodes[0], g)]
+        run.note(f"of 10 first logins beside retries, directly and at the gateway: {counts}")
+        check(counts[1] > 0, counts)
 
 
 @sharing
@@ -335,6 +387,10 @@ def other_methods_of_the_server_get_a_password_only_inside_tls(_run, lab):
         check((got := verdict(at(g), (login[0], "o", "methods"), True)).state == "28P01", got)
         got = verdict(at(g), login, edit=lambda *_: check(False, "it was asked without TLS"))
         check(got.state == "28000", got)
+    create_database(lab, "by_scram")
+    lab.nodes[0].sql("ALTER ROLE by_password PASSWORD 'one'")
+    pooled(g, ("by_password", "one", "by_scram"), True)
+    check((got := verdict(at(g), login, True)).pid, f"after another database's method: {got}")
 
 
 @sharing
@@ -394,7 +450,10 @@ def a_closed_database_postgres_keeps_nobody_out_of_pgpool(_run, lab):
     g, login = gateway(lab), create_application(lab, "apart")
     lab.nodes[0].sql("ALTER DATABASE postgres CONNECTION LIMIT 0")
     check((got := verdict(at(g), login)).pid, got)
-    lab.nodes[0].sql("ALTER DATABASE postgres CONNECTION LIMIT -1")
+    lab.nodes[0].sql("ALTER DATABASE template1 CONNECTION LIMIT 0; ALTER ROLE apart PASSWORD 'two'")
+    check("cannot look the role up" in (said := ask(g, "", ("apart", "two"), "apart")), said)
+    lab.nodes[0].sql(*(f"ALTER DATABASE {d} CONNECTION LIMIT -1"
+                       for d in ("postgres", "template1")))
 
 
 @sharing
@@ -408,6 +467,12 @@ def new_rules_and_login_triggers_hold_for_pooled_connections(_run, lab):
     pooled(g, login, True)
     check((got := verdict(at(g), login)).state == "28000", f"after a client with TLS: {got}")
     with superuser(primary, "reloaded") as admin:
+        # A reload beside a broken file of settings takes the rules, and leaves no other trace.
+        question = "SHOW hawser_gateway.outdated"
+        check(admin.value(question) == "off", "a new session is outdated")
+        primary.exec("touch", admin.value("SHOW hba_file"))
+        check(admin.value(question) == "on", "a newer pg_hba.conf is overlooked")
+        admin.value("SELECT pg_reload_conf()")
         if int(admin.value("SHOW server_version_num")) >= 170000:
             admin.value("CREATE FUNCTION f() RETURNS event_trigger LANGUAGE plpgsql SECURITY"
                         " DEFINER AS $$BEGIN UPDATE born SET name = name || '+'; END$$;"

@@ -172,23 +172,105 @@ openssl_write(SSL *ssl, const void *buf, int n)
 
 /* ---- the rest of the library ---- */
 
-/* clang-format off */
-size_t frontend_read(void *buf, size_t n) { return hear(&client, buf, n); }
-void frontend_limit_wait(bool is_limited) { (void)is_limited; }
-void frontend_fail(const char *sqlstate, const char *message) { (void)sqlstate; (void)message; exit(EXIT_AND_RESTART); }
-int openssl_read(SSL *ssl, void *buf, int n) { (void)ssl; return (int)hear(&server, buf, (size_t)n); }
-bool client_should_retry(int result) { (void)result; return false; }
-bool admission_is_astray(void) { return false; }
-const char *startup_role(void) { return has(SECOND_ROLE) ? "second" : "first"; }
-bool lookup_is_on(void) { return true; }
-void lookup_verifier(SSL *ssl, struct scram_verifier *out) { (void)ssl; *out = keys[passwords[has(SECOND_ROLE)]].verifier; }
-SSL *cache_server(unsigned i) { return i == 0 ? (SSL *)&server : NULL; }
-bool cache_is_empty(void) { return !connection.is_open; }
-int64_t cache_ms_left(void) { return 1; }
-void cache_expire(void) {}
-void cache_shut(int how) { (void)how; }
-void cache_close_if_expired(void) { connection.is_open &= has(PGPOOL_KEEPS_CACHE); }
-/* clang-format on */
+size_t
+frontend_read(void *buf, size_t n)
+{
+    return hear(&client, buf, n);
+}
+
+void
+frontend_limit_wait(bool is_limited)
+{
+    (void)is_limited;
+}
+
+void
+frontend_fail(const char *sqlstate, const char *message)
+{
+    (void)sqlstate;
+    (void)message;
+    exit(EXIT_AND_RESTART);
+}
+
+int
+openssl_read(SSL *ssl, void *buf, int n)
+{
+    (void)ssl;
+    return (int)hear(&server, buf, (size_t)n);
+}
+
+bool
+client_should_retry(int result)
+{
+    (void)result;
+    return false;
+}
+
+bool
+admission_is_astray(void)
+{
+    return false;
+}
+
+const char *
+startup_role(void)
+{
+    return has(SECOND_ROLE) ? "second" : "first";
+}
+
+const char *
+startup_database(void)
+{
+    return "shop";
+}
+
+bool
+lookup_is_on(void)
+{
+    return true;
+}
+
+void
+lookup_verifier(SSL *ssl, struct scram_verifier *out)
+{
+    (void)ssl;
+    *out = keys[passwords[has(SECOND_ROLE)]].verifier;
+}
+
+SSL *
+cache_server(unsigned i)
+{
+    return i == 0 ? (SSL *)&server : NULL;
+}
+
+bool
+cache_is_empty(void)
+{
+    return !connection.is_open;
+}
+
+int64_t
+cache_ms_left(void)
+{
+    return 1;
+}
+
+void
+cache_expire(void)
+{
+}
+
+void
+cache_shut(int how)
+{
+    (void)how;
+}
+
+void
+cache_close_if_expired(void)
+{
+    connection.is_open &= has(PGPOOL_KEEPS_CACHE);
+}
 
 void
 exit(int status)

@@ -155,12 +155,14 @@ lookup_verifier(SSL *server, struct scram_verifier *out)
 {
     struct talk m;
 
+    talk_note_lookup(true);
     talk_limit(LOOKUP_MS);
     if (!ask_database(server, "postgres", &m) &&
         (m.n == 0 || !ask_database(server, "template1", &m))) {
         talk_pass_error(&m);
     }
     talk_limit(0);
+    talk_note_lookup(false);
     if (!scram_read_verifier(m.body, out)) {
         *out = (struct scram_verifier){0};
     }
