@@ -191,7 +191,7 @@ try_repository() {
         doing "trying the repository from $node"
         n=$((n + 1)) left=$token-$n
         [ "$n" -lt ${#nodes[@]} ] || left=-
-        said=$(try_in_task "repository_$n" 60 --constraint "node.hostname==$node" "${options[@]}" --entrypoint sh \
+        said=$(try_in_task "repository_$n" --constraint "node.hostname==$node" "${options[@]}" --entrypoint sh \
             "$HAWSER_DATABASE_IMAGE" -c "$WITH_SECRETS" sh /usr/lib/hawser/habackup --repository "$HA_BACKUP" \
             try "$found" "$left") || fault "--backup $HA_BACKUP, from $node: ${said:-no task ran there}"
         [ "$n_faults" -eq 0 ] || refuse_repository

@@ -33,7 +33,7 @@ check_restore() {
     local said options
     doing "looking for that time in $HA_RESTORE_FROM"
     find_repository_options "$HA_RESTORE_FROM"
-    said=$(try_in_task restore 0 --constraint 'node.labels.database!=false' "${options[@]}" \
+    said=$(TRIAL_SECONDS=0 try_in_task restore --constraint 'node.labels.database!=false' "${options[@]}" \
         --entrypoint sh "$1" -c "$WITH_SECRETS" sh /usr/lib/hawser/habackup \
         --repository "$HA_RESTORE_FROM" --target "$HA_RESTORE_TO" \
         --cluster "$HA_RESTORE_CLUSTER" --timeline "$HA_RESTORE_TIMELINE" ${2:+--chosen yes} \

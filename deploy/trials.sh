@@ -83,13 +83,13 @@ log_of_trial() {
     esac
 }
 
-# Runs one task, and prints why it has failed. The status is 3 if none has ended after $2 seconds.
+# Runs one task, and prints why it has failed. The status is 3 if none has ended in time.
 try_in_task() {
     local name=${STACK}_check_$$_$1 begun=$SECONDS state is_last=''
-    create_task_of_subshell "$name" --log-driver json-file "${@:3}" >/dev/null || return 1
+    create_task_of_subshell "$name" --log-driver json-file "${@:2}" >/dev/null || return 1
     until state=$(ask_docker service ps --no-trunc --format '{{.CurrentState}}: {{.Error}}' "$name") &&
         [[ $state =~ ^(Complete|Failed|Rejected|Pending.*no\ suitable\ node) ]] || [ -n "$is_last" ]; do
-        ! is_overdue "$name" "$begun" "$2" || is_last=1
+        ! is_overdue "$name" "$begun" "$TRIAL_SECONDS" || is_last=1
         sleep 0.3
     done
     case $state in

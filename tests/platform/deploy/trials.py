@@ -13,7 +13,7 @@ ask_docker() {
     if [ "$SECONDS" -lt 7200 ]; then echo "$STATE"; else echo Complete; fi
 }
 """
-LONG = ("try_in_task name 0 && echo Complete", "probe_nodes name 0")
+LONG = ("TRIAL_SECONDS=0 try_in_task name && echo Complete", "probe_nodes name 0")
 
 
 def is_awaited(call, state, wanted="running"):
@@ -28,7 +28,7 @@ def work_that_grows_with_the_data_is_awaited_while_it_runs():
             yield f"{call} gives up"
         if is_awaited(call, "Preparing") or is_awaited(call, "Running", wanted="shutdown"):
             yield f"{call} awaits a task that never starts, or whose node is lost"
-        if is_awaited(call.replace(" 0", " 60"), "Running"):
+        if is_awaited(call.replace("0", "60"), "Running"):
             yield f"{call} ignores a limit"
 
 
