@@ -80,7 +80,7 @@ def the_read_port_spreads_whole_sessions_behind_the_same_door(_run, lab):
         check(refusal.error_field(ord("C")) == b"25006", refusal.error_message)
     for port in (PORT, READ_PORT):
         for wrong, error in (({"user": "banned"}, "authentication failed"),
-                             ({"sslmode": "disable"}, "no pool_hba.conf entry"),
+                             ({"user": "postgres", "sslmode": "disable"}, "SSL off"),
                              ({"password": "wrong"}, "password authentication failed")):
             said = visit(g, port, **wrong)
             check(error in said, f"{wrong} at port {port}: {said}")

@@ -60,6 +60,8 @@ def pgpool_gets_only_the_chosen_passwords():
     with rotations.deployed() as swarm:
         for name in "shop", "backup":
             swarm.add("secrets", {"Name": name})
+        swarm.add("secrets", {"Name": "hawser_password_wiki",
+                              "Labels": {"hawser.app.of": "hawser", "hawser.app": "wiki"}})
         swarm.write("users", "app:hUsH\n")
         for text, wanted in (("", {"shop", "backup"}), (strict, set()),
                              ("PGPOOL_SCRAM=all\n", set()),
@@ -67,6 +69,7 @@ def pgpool_gets_only_the_chosen_passwords():
             said = deploy(swarm, both + text)[1]
             mounted = swarm.now()["pgpool"]
             check({"shop", "backup"} & set(mounted.values()) == wanted, mounted)
+            check(("hawser_password_wiki" in mounted.values()) == ("SCRAM" not in text), mounted)
             check(("gets all passwords" in said) == (not text), said)
             names.append(mounted["pgpool_users"])
         deploy(swarm, both + "PGPOOL_ROLE_SECRETS=shp\n", refusal="shp is not in ROLE_SECRETS")
