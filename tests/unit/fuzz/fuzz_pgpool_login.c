@@ -38,7 +38,7 @@ static struct peer {
     bool is_garbled;
     size_t n;
     uint8_t said[4 * TALK_MAX];
-} client, server;
+} client, backend;
 
 static const char *const PASSWORDS[] = {"one", "quite another"};
 static struct scram_keys keys[2];
@@ -111,7 +111,7 @@ request(enum auth kind, const char *text)
     char body[4 + SCRAM_TEXT_MAX] = {0, 0, 0, (char)kind};
 
     memcpy(body + 4, text, strlen(text) + 1);
-    say(&server, 'R', body, 4 + strlen(text));
+    say(&backend, 'R', body, 4 + strlen(text));
 }
 
 void
@@ -136,7 +136,7 @@ frontend_write(const void *bytes, size_t n)
         say(&client, 'p', text, strlen(text));
     } else if (kind == AUTH_SASL_FINAL) {
         scram_sign(&client.x, &keys[own], text);
-        REQUIRE(server.is_garbled || strcmp(text, got + 9) == 0,
+        REQUIRE(backend.is_garbled || strcmp(text, got + 9) == 0,
                 "the gateway's signature is right");
     }
 }
@@ -152,20 +152,20 @@ openssl_write(SSL *ssl, const void *buf, int n)
 
     (void)ssl;
     if (*(const char *)buf == 'Q') {
-        say(&server,
+        say(&backend,
             'D',
             connection.is_outdated ? "\0\1\0\0\0\2on" : "\0\1\0\0\0\3off",
             connection.is_outdated ? 8 : 9);
-        say(&server, 'Z', "I", 1);
-    } else if (scram_challenge(&server.x, &offer, body, len)) {
-        request(AUTH_SASL_CONTINUE, server.x.challenge);
-    } else if (scram_take_proof(&server.x, body, len) &&
-               scram_recover(&server.x, &keys[passwords[connection.role]].verifier, &found)) {
-        scram_sign(&server.x, &found, text);
+        say(&backend, 'Z', "I", 1);
+    } else if (scram_challenge(&backend.x, &offer, body, len)) {
+        request(AUTH_SASL_CONTINUE, backend.x.challenge);
+    } else if (scram_take_proof(&backend.x, body, len) &&
+               scram_recover(&backend.x, &keys[passwords[connection.role]].verifier, &found)) {
+        scram_sign(&backend.x, &found, text);
         request(AUTH_SASL_FINAL, text);
         request(AUTH_OK, "");
     } else {
-        say(&server, 'E', "C28P01\0", 8);
+        say(&backend, 'E', "C28P01\0", 8);
     }
     return n;
 }
@@ -196,7 +196,7 @@ int
 openssl_read(SSL *ssl, void *buf, int n)
 {
     (void)ssl;
-    return (int)hear(&server, buf, (size_t)n);
+    return (int)hear(&backend, buf, (size_t)n);
 }
 
 bool
@@ -231,16 +231,16 @@ lookup_is_on(void)
 }
 
 void
-lookup_verifier(SSL *ssl, struct scram_verifier *out)
+lookup_verifier(SSL *server, struct scram_verifier *out)
 {
-    (void)ssl;
+    (void)server;
     *out = keys[passwords[has(SECOND_ROLE)]].verifier;
 }
 
 SSL *
 cache_server(unsigned i)
 {
-    return i == 0 ? (SSL *)&server : NULL;
+    return i == 0 ? (SSL *)&backend : NULL;
 }
 
 bool
@@ -292,7 +292,7 @@ logs_in(void)
     REQUIRE(login_take_write((const uint8_t *)"R\0\0\0\010\0\0\0\3", 9) == 9, "it takes over");
     if (!connection.is_open) {
         connection = (struct connection){.is_open = true, .role = has(SECOND_ROLE)};
-        server.n = 0;
+        backend.n = 0;
         login_note_connection();
         request(AUTH_SASL, SCRAM_NAME);
         login_at_server(cache_server(0));
@@ -307,8 +307,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         REQUIRE(scram_derive(PASSWORDS[i], SALT, &keys[i]), "the salt is right");
         passwords[i] = false;
     }
-    connection.is_open = server.is_garbled = false;
-    for (size_t i = 0; i < MIN(len / sizeof step, LOGINS_MAX) && !server.is_garbled; i++) {
+    connection.is_open = backend.is_garbled = false;
+    for (size_t i = 0; i < MIN(len / sizeof step, LOGINS_MAX) && !backend.is_garbled; i++) {
         memcpy(&step, data + i * sizeof step, sizeof step);
         client.n = 0;
         client.is_garbled = false;
@@ -316,7 +316,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         const bool is_in = logs_in();
         const bool is_right = has(SECOND_PASSWORD) == passwords[has(SECOND_ROLE)];
 
-        if (!server.is_garbled) {
+        if (!backend.is_garbled) {
             REQUIRE(!is_in || (is_right && connection.role == has(SECOND_ROLE)),
                     "only the role's password opens a session");
             REQUIRE(is_in || !is_right || client.is_garbled || has(PGPOOL_KEEPS_CACHE),

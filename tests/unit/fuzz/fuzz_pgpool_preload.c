@@ -21,7 +21,7 @@
 
 #define SEED(text)                                                                                 \
     {                                                                                              \
-        text, sizeof text - 1                                                                      \
+        text, sizeof(text) - 1                                                                     \
     }
 #define STARTUP "\0\0\0\020\0\3\0\0user\0a\0\0"
 #define CANCEL "\0\0\0\020\4\322\026\056pid.key."
