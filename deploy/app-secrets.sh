@@ -104,6 +104,12 @@ renew_password() {
         grep -q "^${STACK}_database " <<<"$mounts"; then
         die "the password of $1 is declared, or in ROLE_SECRETS (docs/guide/roles.md); nothing was changed"
     fi
+    for name in $(services_of_mounts "$mounts"); do
+        has=$(docker service ps --format '{{.CurrentState}}' "$name")
+        [[ $has != *Complete* || $has = *Running* || -n ${option[force]} ]] ||
+            die "the service $name has finished, and new secrets would run it again; nothing was changed." \
+                "Remove it, or add --force"
+    done
     doing "renewing the password; after an interruption, repeat this command"
     choose_password
     for name in url password; do
@@ -128,7 +134,9 @@ remove_app_secrets() {
     mounts=$(find_mounts "$all")
     replace_mounts "${STACK}_pgpool" "$mounts"
     mounts=$(find_mounts "$all")
-    if [ -n "$mounts" ]; then
+    if grep -q "^${STACK}_database " <<<"$mounts"; then
+        warn "its secrets stay, because ROLE_SECRETS has one. Take that out, deploy, and repeat this command"
+    elif [ -n "$mounts" ]; then
         warn "its secrets open nothing now, but Docker keeps them for these services:" \
             "$(services_of_mounts "$mounts"). Remove those, and repeat this command"
     else

@@ -42,7 +42,8 @@ create_role_and_database() {
             PASSWORD '$verifier'" >/dev/null
     elif has=$(is_removed "$1") || exit; [ "$has" = 1 ]; then
         as_superuser "ALTER ROLE \"$1\" LOGIN PASSWORD '$verifier'; ALTER ROLE \"$1\" RESET hawser.removed" >/dev/null
-        say "the role $1 was removed, and can log in to its former data again"
+        say "the role $1 was removed, and can log in to its former data again. If Docker had kept its secrets," \
+            "the former password holds until: $(me app password "$1" --new)"
     else
         say "the role $1 exists, and keeps its password"
     fi
@@ -62,7 +63,7 @@ create_role_and_database() {
 
 # $1: the application; then more options.
 alter_app() {
-    [ ${#of_hactl[@]} -eq 0 ] || run_in_session app alter "$@" "${of_hactl[@]}" ${option[force]:+--force}
+    [ ${#of_hactl[@]} -eq 0 ] || run_in_session app alter "$@" "${of_hactl[@]}" ${option[force]:+--force} </dev/null
 }
 
 # $1: the role; $2: the network; $3: the port.
@@ -115,8 +116,10 @@ list_apps() {
 SELECT coalesce(rolname, app) AS application, pg_size_pretty(pg_database_size(d.oid)) AS size,
     coalesce(j->>'datlocale', j->>'daticulocale', datcollate) AS locale,
     (SELECT count(*) FROM pg_stat_activity WHERE usename = rolname) AS sessions,
-    CASE WHEN $IS_REMOVED THEN 'removed; its data are kept'
-        WHEN d.oid IS NULL THEN 'incomplete; repeat app add, or app remove'
+    (SELECT pg_size_pretty(sum(pg_database_size(oid))) FROM pg_database WHERE datdba = a.oid
+        AND datname ~ '^hawser_loading_|_(before|undone)_[0-9_]{15}\$') AS "freed by app restore --finish",
+    CASE WHEN d.oid IS NULL THEN 'incomplete; repeat app add, or app remove'
+        WHEN $IS_REMOVED THEN 'removed; its data are kept'
         WHEN NOT a.rolcanlogin THEN 'its role has NOLOGIN'
         WHEN salt = split_part(a.rolpassword, '$', 2) THEN 'ok'
         ELSE 'its password was set by other means; app password --new renews the secrets' END AS state
@@ -129,6 +132,7 @@ END
 
 # $1: the role; $2: the secret with its password, if it has one. PGPASSWORD takes that one's place.
 open_psql() {
+    [ -z "${PGPASSWORD:-}" ] || warn "the password is that of your variable PGPASSWORD"
     [[ -z $2 || -n ${PGPASSWORD:-} ]] || PGPASSWORD=$(trap end_session EXIT; print_secret "$2")
     need_session
     export PGPASSWORD
@@ -170,6 +174,7 @@ load_app() {
 remove_app() {
     local has
     has=$(has_role "$1")
+    [ -t 0 ] || exec </dev/null # docker exec would swallow the rest of a script
     [[ -n $2 || $(is_removed "$1") = 1 ]] || die "app remove $1: no such application: $(me app list)"
     [ "$has" = 0 ] || run_in_session app remove "$1" "${of_hactl[@]}" ${option[force]:+--force} >&3
     remove_app_secrets "$1"

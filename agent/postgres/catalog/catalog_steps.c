@@ -35,6 +35,12 @@ static const char EXTENSION[] =
     "   WHERE needed" SQL_NE "ALL (SELECT extname FROM pg_catalog.pg_extension) LIMIT 1)"
     " FROM given WHERE extension" SQL_NE "ALL (SELECT extname FROM pg_catalog.pg_extension)";
 
+/* PostGIS 3.3 takes our session's pinned path for the database's, and stores it. */
+static const char MEND_SEARCH_PATH[] =
+    "UPDATE pg_db_role_setting SET setconfig = array_replace(setconfig, wrong,"
+    " 'search_path=\"$user\", public, topology')"
+    " FROM concat('search_path=pg_catalog, topology') wrong WHERE wrong = ANY (setconfig)";
+
 /* clang-format on */
 
 enum extension_column { COL_TARGET = 0, COL_UNSAFE, COL_NEEDED };
@@ -347,7 +353,10 @@ correct_extension(struct pg_text *sql,
     }
     add_literal(sql, "SET LOCAL hawser.owner = 'none'; SET LOCAL hawser.extension = ", value);
     add_literal(sql, "; SET LOCAL hawser.schema = ", target);
-    pg_text_add(sql, ";%s", SQL_CREATE_EXTENSION);
+    pg_text_add(sql,
+                ";" SQL_TRIGGERS_OFF "%s;%s" SQL_TRIGGERS_BACK,
+                SQL_CREATE_EXTENSION,
+                MEND_SEARCH_PATH);
     return HA_OK;
 }
 

@@ -15,12 +15,17 @@
 /* clang-format off */
 
 /* The names of the schemas in which only superusers have objects, and can make some. A trusted
- * extension belongs to the role that has created it, but its members do not. */
+ * extension belongs to the role that has created it, but its members do not. pg_shdepend lacks
+ * what pg_database_owner owns. */
 #define SQL_SAFE_SCHEMAS \
     "(WITH supers AS (SELECT oid FROM pg_catalog.pg_authid WHERE rolsuper)" \
     " SELECT nspname FROM pg_catalog.pg_namespace n WHERE nspowner" SQL_EQ "ANY (TABLE supers)" \
     " AND NOT EXISTS (SELECT FROM pg_catalog.aclexplode(nspacl)" \
     "  WHERE privilege_type" SQL_EQ "'CREATE' AND grantee" SQL_NE "ALL (TABLE supers))" \
+    " AND NOT EXISTS (SELECT FROM (SELECT pronamespace, proowner FROM pg_catalog.pg_proc" \
+    "   UNION ALL SELECT oprnamespace, oprowner FROM pg_catalog.pg_operator" \
+    "   UNION ALL SELECT typnamespace, typowner FROM pg_catalog.pg_type) o (place, owner)" \
+    "  WHERE place" SQL_EQ "n.oid AND owner" SQL_NE "ALL (TABLE supers))" \
     " AND NOT EXISTS (SELECT FROM pg_catalog.pg_depend d, pg_catalog.pg_shdepend s," \
     "   pg_catalog.pg_database b" \
     "  WHERE d.refclassid" SQL_EQ "n.tableoid AND d.refobjid" SQL_EQ "n.oid" \
@@ -31,12 +36,12 @@
 
 /*
  * Reads the settings hawser.extension, hawser.schema and hawser.owner, which is the role that gets
- * a trusted extension, or "none". The extensions that it requires must exist.
+ * a trusted extension, or "none". The extensions that it requires must exist. PostGIS's
+ * further scripts put the default search path behind their own. It follows SQL_TRIGGERS_OFF.
  */
 #define SQL_CREATE_EXTENSION \
-    SQL_TRIGGERS_OFF \
     "SET LOCAL session_replication_role = origin; SET LOCAL search_path = pg_catalog, pg_temp;" \
-    "LOCK pg_extension IN EXCLUSIVE MODE; DO $$ DECLARE" \
+    "SET LOCAL jit = off; LOCK pg_extension IN EXCLUSIVE MODE; DO $$ DECLARE" \
     " wanted name := current_setting('hawser.extension'); target name; is_trusted bool;" \
     " needed name[]; fixed name[]; aside name[] := '{}'; s name; e name; spare name;" \
     " BEGIN" \
@@ -52,7 +57,9 @@
     " UPDATE pg_extension SET extrelocatable = true;" \
     " WHILE NOT is_trusted LOOP" \
     "  s := (SELECT min(place) FROM (SELECT target UNION SELECT nspname FROM pg_extension" \
-    "   JOIN pg_namespace n ON n.oid = extnamespace WHERE extname = ANY (needed)) p (place)" \
+    "   JOIN pg_namespace n ON n.oid = extnamespace WHERE extname = ANY (needed)" \
+    "   UNION SELECT nspname FROM pg_namespace WHERE nspname IN ('public', current_user)" \
+    "   AND wanted ~ '^postgis_') p (place)" \
     "   WHERE place NOT IN " SQL_SAFE_SCHEMAS ");" \
     "  EXIT WHEN s IS NULL;" \
     "  IF s = ANY (aside) OR s ~ '^pg_' THEN" \
@@ -79,7 +86,7 @@
     "  EXECUTE format('DROP SCHEMA %1$I; ALTER SCHEMA %2$I RENAME TO %1$I', s, spare);" \
     " END LOOP;" \
     " UPDATE pg_extension SET extrelocatable = false WHERE extname = ANY (fixed);" \
-    " END $$" SQL_TRIGGERS_BACK
+    " END $$"
 
 /* clang-format on */
 

@@ -8,7 +8,7 @@ import signal
 
 from cases_app_restore import COUNT, GATED, interrupt, names
 from cases_open import says, typed
-from harness import check, scenario, wait_for
+from harness import Missing, check, scenario, wait_for
 import lab as labs
 from polling import Session
 
@@ -96,7 +96,8 @@ def another_servers_dump_is_loaded_however_it_was_saved(run):
         "-Ft", "--clean --use-set-session-authorization --inserts",
         "--create --clean --quote-all-identifiers --encoding=LATIN1")]
     node.sql("DROP DATABASE old WITH (FORCE)", f"DROP ROLE {OLD}, guest")
-    load(node, plain, "has the dump's data")
+    trigger = b"CREATE EVENT TRIGGER watch ON sql_drop EXECUTE FUNCTION public.watch();\n"
+    load(node, plain.replace(b"CREATE VIEW", trigger + b"CREATE VIEW"), "EVENT TRIGGER watch")
     check_refusals(node, plain, custom)
     check(names(node) == ["shop"] and content(node, "shop") == wanted, names(node))
     typed(node, "hactl app dump shop >ours")
@@ -150,7 +151,9 @@ def extensions_and_a_locale_are_added_later(run):
     check(names(node) == ["shop"], f"an empty database is kept: {names(node)}")
     as_shop(node, f"{TRAP}; ALTER EXTENSION cube ADD FUNCTION pg_buffercache_pages")
     add = "hactl app alter shop --extension earthdistance --extension pg_buffercache"
-    says(node, "beside objects of other roles", add, 1)
+    for owner in "pg_database_owner", "shop":
+        as_shop(node, f"ALTER FUNCTION pg_buffercache_pages OWNER TO {owner}")
+        says(node, "beside objects of other roles", add, 1)
     as_shop(node, "ALTER EXTENSION cube DROP FUNCTION pg_buffercache_pages")
     typed(node, f"{add}; {add}")
     check(as_shop(node, "SET client_min_messages = warning; CREATE EXTENSION IF NOT EXISTS "
@@ -168,6 +171,26 @@ def extensions_and_a_locale_are_added_later(run):
 
 
 @scenario
+def a_dump_with_all_of_postgis_is_loaded_and_copied(run):
+    """Its scripts change the search path, and its tables and sequences are in each dump."""
+    node, = with_app(run)
+    if not node.sql("SELECT name FROM pg_available_extensions WHERE name = 'postgis'"):
+        raise Missing("PostGIS is not installed")
+    node.sql("CREATE DATABASE old")
+    node.sql("CREATE EXTENSION postgis_topology CASCADE",
+             "CREATE EXTENSION postgis_tiger_geocoder CASCADE",
+             "INSERT INTO spatial_ref_sys (srid) VALUES (998000)",
+             "CREATE TABLE public.places AS SELECT ST_Point(3, 4) AS at", database="old",
+             seconds=120)
+    typed(node, "hactl app alter shop --extension postgis_topology --extension postgis_raster")
+    as_shop(node, "CREATE TABLE t (at geometry, picture raster)")
+    load(node, pg_dump(node, "old"), "has the dump's data")
+    typed(node, "hactl app alter shop --locale de-DE --force")
+    check(as_shop(node, "SELECT ST_Distance(at, ST_Point(0, 0)) FROM places, spatial_ref_sys "
+                  "WHERE srid = 998000") == "5", "rows are missing")
+
+
+@scenario
 def a_removed_application_loses_its_data_only_on_request(run):
     n1, n2 = with_app(run, 2)
     as_shop(n1, "CREATE TABLE orders AS SELECT 1")
@@ -180,6 +203,9 @@ def a_removed_application_loses_its_data_only_on_request(run):
     run.hactl("databases", "set", "shop", "owner=shop")
     says(n1, "databases unset shop", "hactl app remove shop --drop-data", 4)
     run.hactl("databases", "unset", "shop")
+    n1.sql("GRANT USAGE ON SCHEMA public TO shop")
+    says(n1, "in the database postgres", "hactl app remove shop --drop-data", 4)
+    n1.sql("REVOKE USAGE ON SCHEMA public FROM shop")
     check([each.ask("SELECT user", 30) for each in sessions] == ["shop"] * 2, "no sessions")
     says(n2, "its data are kept", "hactl app remove shop; hactl app remove shop")
     check([each.ask(COUNT, 10) for each in sessions] == [None] * 2, "a session goes on")

@@ -30,7 +30,7 @@ def live_on_a_plain_server(lab, reader):
     first = lab.nodes[0]
     first.docker("run", "-d", "--name", "plain", "--network", "host", "-u", "postgres", "-e",
                  f"PGPORT={PLAIN_PORT}", "--no-healthcheck", "--entrypoint", "sh",
-                 hour.lines_of_file(reader)["HAWSER_DATABASE_IMAGE"], "-c", PLAIN_SERVER)
+                 cases_release.NAME.replace("-", "-database:", 1), "-c", PLAIN_SERVER)
     cases_release.wait_said(reader, f"{IN_PLAIN}pg_isready || true", "accepting")
     reader.shell(f"{IN_PLAIN}createuser flux; {IN_PLAIN}createdb -O flux flux; "
                  f'{IN_PLAIN}psql -c "{VECTORS}" flux')

@@ -15,7 +15,8 @@ static const char *const OF_THAT_SERVER[] = {
     "GRANT ", "REVOKE ", "ALTER DEFAULT PRIVILEGES ", "SET SESSION AUTHORIZATION ",
     "RESET SESSION AUTHORIZATION", "SET ROLE ", "SET default_tablespace ",
     "CREATE DATABASE ", "DROP DATABASE ", "ALTER DATABASE ", "COMMENT ON DATABASE ", "ALTER ROLE ",
-    NULL};
+    "ALTER EVENT TRIGGER ", "COMMENT ON EVENT TRIGGER ", "COMMENT ON SUBSCRIPTION ", NULL};
+static const char *const OF_SUPERUSER[] = {"CREATE EVENT TRIGGER ", "CREATE SUBSCRIPTION ", NULL};
 static const char *const OF_CLEAN[] = {
     "DROP ", "ALTER ", "CREATE OR REPLACE VIEW ", "SELECT pg_catalog.lo_unlink", NULL};
 static const char *const OPTIONAL[] = {
@@ -69,6 +70,7 @@ judge_statement(const struct foreign *dump, const char *text)
         return FOREIGN_LEAVE_OUT;
     }
     return text_begins(text, "CREATE EXTENSION ") ? FOREIGN_EXTENSION
+           : script_is_one_of(text, OF_SUPERUSER) ? FOREIGN_NAME
            : script_is_one_of(text, OPTIONAL)     ? FOREIGN_TRY
                                                   : FOREIGN_RUN;
 }

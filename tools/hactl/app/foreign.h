@@ -13,6 +13,7 @@
 
 enum foreign_verdict {
     FOREIGN_LEAVE_OUT, /* also with an error */
+    FOREIGN_NAME,      /* it is left out, and the user is told */
     FOREIGN_RUN,
     FOREIGN_TRY, /* the new database may have that already, or may not know or allow it */
     FOREIGN_EXTENSION,

@@ -122,7 +122,7 @@ app_load(struct app *app)
     staging_begin(&staging, app, &live);
     loader_run_foreign(&staging, dump.sql);
     unpack_end(&dump, &app->err);
-    extension_copy_all(&live, &staging.superuser);
+    extension_copy_all(app, &live, &staging.superuser);
     replace_live(app,
                  &staging,
                  &live,
@@ -173,7 +173,10 @@ app_alter(struct app *app)
         extension_check(&app->control, o->app.extensions[i]);
     }
     if (o->app.locale != NULL) {
+        /* The image may have got that locale after initdb. */
+        sql_run(&app->control, SQL("BEGIN; SELECT pg_import_system_collations('pg_catalog')"));
         sql_refuse(&app->control, SQL(UNKNOWN_LOCALE_SQL, o->app.locale));
+        sql_run(&app->control, SQL("ROLLBACK"));
     }
     (void)snprintf(app->done,
                    sizeof app->done,
@@ -192,7 +195,7 @@ app_alter(struct app *app)
 
     app->has_changed = app->err.code == HA_OK;
     for (int i = 0; i < o->app.n_extensions; i++) {
-        extension_create(&live, o->app.extensions[i], "public");
+        extension_create(app, &live, o->app.extensions[i], "public");
     }
     sql_close(&live);
 }

@@ -251,7 +251,7 @@ create_extension(struct loader *l)
         (void)text_copy(l->acting, sizeof l->acting, owner);
     }
     if (*owner == '\0' || !attempt(l, &l->staging->loader, NO_PRIVILEGE)) {
-        (void)attempt(l, &l->staging->superuser, "");
+        extension_create_as_dumped(l->staging->app, &l->staging->superuser, l->script.text);
     }
     free(owner);
 }
@@ -302,7 +302,7 @@ run_foreign(struct loader *l, enum foreign_verdict verdict)
     const struct staging *s = l->staging;
 
     if (verdict == FOREIGN_EXTENSION) {
-        extension_create_as_dumped(&s->superuser, l->script.text);
+        extension_create_as_dumped(s->app, &s->superuser, l->script.text);
     } else if (verdict == FOREIGN_TRY) {
         (void)attempt(l, &s->loader, UNKNOWN_NAME " " NO_PRIVILEGE " " DUPLICATE_SCHEMA);
     } else {
@@ -343,7 +343,11 @@ run_item(struct loader *l, enum script_item item)
     }
     (void)snprintf(beginning, sizeof beginning, "%.*s", (int)strcspn(text, "\n(';"), text);
     text_make_printable(beginning);
-    if (l->foreign != NULL) {
+    if (verdict == FOREIGN_NAME) {
+        (void)fprintf(l->staging->app->change.context->err,
+                      "hactl: note: left out, because it needs a superuser: %s\n",
+                      beginning);
+    } else if (l->foreign != NULL) {
         run_foreign(l, verdict);
     } else {
         run_statement(l);

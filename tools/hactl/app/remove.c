@@ -22,6 +22,13 @@ static const char END_LOGINS_SQL[] =
     "SELECT format('ALTER ROLE %1$I NOLOGIN PASSWORD NULL; ALTER ROLE %1$I SET hawser.removed = on',"
     " rolname) FROM pg_roles WHERE rolname = $1";
 
+static const char ELSEWHERE_SQL[] =
+    "SELECT format('that role has rights or objects in the database %I; revoke or reassign"
+    " those first', o.datname) FROM pg_roles r, pg_shdepend, pg_database o"
+    " WHERE rolname = $1::name AND (refclassid, refobjid) = ('pg_authid'::regclass::oid, r.oid)"
+    " AND (dbid = o.oid OR (classid, objid) = (o.tableoid, o.oid)) AND o.datname <> $1"
+    " AND o.oid NOT IN (SELECT d.oid" SWAP_KEPT ")";
+
 static const char DROP_SQL[] =
     "SELECT format('DROP DATABASE %I WITH (FORCE)', datname) FROM pg_database"
     " WHERE datname = $1::name OR oid IN (SELECT d.oid" SWAP_KEPT ")";
@@ -66,8 +73,10 @@ app_remove(struct app *app)
         app_demand_database(app);
     }
     refuse_declared(app, "role");
+    staging_remove(app);
     if (drops) {
         refuse_declared(app, "database");
+        sql_refuse(control, SQL(ELSEWHERE_SQL, app->name));
     }
     app_confirm(app,
                 drops ? "Drop its database and the kept former ones for good?"
@@ -79,7 +88,6 @@ app_remove(struct app *app)
         app,
         SQL("SELECT FROM pg_roles WHERE rolname = $1 AND NOT rolcanlogin", app->name),
         SQL(END_SESSIONS, app->name));
-    staging_remove(app);
     if (drops) {
         sql_run_each(control, control, SQL(DROP_SQL, app->name));
         sql_run_each(control, control, SQL("SELECT format('DROP ROLE %I', $1::text)", app->name));

@@ -38,7 +38,8 @@ sql_open_as(const struct sql_server *server,
             PQsocket(s.conn), IPPROTO_TCP, TCP_USER_TIMEOUT, &SILENCE_MS, sizeof SILENCE_MS);
     }
     sql_run(&s,
-            SQL("SELECT set_config(name, '0', false) FROM pg_settings WHERE name LIKE "
+            SQL("SET search_path = pg_catalog; SELECT set_config(name, '0', false) FROM "
+                "pg_settings WHERE name LIKE "
                 "'idle%session_timeout'"));
     return s;
 }

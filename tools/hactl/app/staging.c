@@ -52,6 +52,8 @@ static const char PROPERTIES_SQL[] =
     "   coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'),"
     "   CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END), ';')"
     "  FROM aclexplode(coalesce(datacl, acldefault('d', datdba)))),"
+    " (SELECT format('ALTER DATABASE %I RESET ALL', $1) FROM pg_db_role_setting"
+    "  WHERE setdatabase = d.oid AND setrole = 0)," /* an extension's script may have set one */
     " (SELECT string_agg(format('INSERT INTO pg_db_role_setting SELECT oid, r, %L"
     "   FROM pg_database, to_regrole(%L) found, coalesce(found::oid, %L) r"
     "   WHERE datname = %L AND r IS NOT NULL', setconfig, nullif(setrole, 0)::regrole,"

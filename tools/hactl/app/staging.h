@@ -35,7 +35,7 @@ void staging_begin(struct staging *staging, const struct app *app, const struct 
 /* The loader acts as that role from now on. */
 void staging_become(const struct staging *staging, const char *role);
 
-/* Until then the application cannot enter, so no extension's script meets an object of it. */
+/* Until then the application cannot enter. */
 void staging_hand_over(struct staging *staging);
 
 /* Analyzes the database, gives it the model's settings and grants, and closes the sessions. */

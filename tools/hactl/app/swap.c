@@ -185,7 +185,7 @@ swap_tell(struct app *app, const char *state, char *take_former)
             app->name,
             app->change.context->options.upgrade.is_undo
                 ? ""
-                : ". To put it back: the same with --undo instead");
+                : ". To put it back: that command with --undo for --finish");
     }
     free(take_former);
 }

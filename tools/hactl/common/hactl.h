@@ -55,6 +55,7 @@ struct query_options {
     const char *delimiter;
     bool asks_password;
     bool is_pinned;
+    const char *more_pins; /* options of the login that follow those, or NULL */
 };
 
 struct upgrade_options {

@@ -158,11 +158,14 @@ log_in(
     struct secret_text password = {0};
     char port_text[24];
     char ca_path[40];
+    char pins[256];
+    const char *more = c->options.query.more_pins != NULL ? c->options.query.more_pins : "";
 
+    (void)snprintf(pins, sizeof pins, PINS " %s", more);
     environment_login(&login);
     (void)snprintf(port_text, sizeof port_text, "%lld", (long long)port);
     (void)snprintf(ca_path, sizeof ca_path, "/proc/self/fd/%d", ca_fd);
-    const char *pairs[][2] = {{"options", c->options.query.is_pinned ? PINS : NULL},
+    const char *pairs[][2] = {{"options", c->options.query.is_pinned ? pins : NULL},
                               {"host", address},
                               {"hostaddr", address},
                               {"port", port_text},
@@ -183,7 +186,7 @@ log_in(
     if (rc == HA_OK && c->options.query.is_pinned &&
         PQserverVersion(*conn) >= TRANSACTION_TIMEOUT_SINCE) {
         PQfinish(*conn);
-        pairs[0][1] = PINS " -c transaction_timeout=0";
+        (void)snprintf(pins, sizeof pins, PINS " %s -c transaction_timeout=0", more);
         rc = query_log_in((const char *const(*)[2])pairs, HA_COUNT_OF(pairs), conn, err);
     }
     key_wipe(&password, sizeof password);
