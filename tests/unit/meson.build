@@ -93,6 +93,7 @@ unit_tests = {
   'hactl/hactl_patronictl': [hactl_dep, net_dep, threads, golden_dep],
   'hactl/hactl_uri': [hactl_dep, libpq],
   'hactl/hactl_versions': [hactl_dep, net_dep, threads, golden_dep],
+  'hactl/hba_rule': [hactl_dep],
   'hactl/move_plan': [hactl_dep],
   'hactl/typed': [hactl_dep],
   'hactl/older_codes': [hactl_dep],

@@ -11,6 +11,7 @@
 #include "tools/hactl/settings/document.h"
 #include "tools/hactl/settings/document_faults.h"
 #include "tools/hactl/settings/document_text.h"
+#include "tools/hactl/settings/hba_rule.h"
 #include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"
 
@@ -189,9 +190,47 @@ is_command(const struct options *o, const char *name, int n_words)
     return o->n_words == n_words && strcmp(o->words[0], name) == 0;
 }
 
+static bool
+is_hba(const struct context *c)
+{
+    return strcmp(c->options.verb, "hba") == 0;
+}
+
+/* The first line that matches counts, so a line behind the closing rejections would never do. */
+static void
+add(const struct context *c, const json_t *lines, json_t *changes)
+{
+    const char *line = c->options.words[1];
+    const size_t place = is_hba(c) ? hba_rule_place(lines, line) : 0;
+    const size_t n_before = place != 0 ? place - 1 : json_array_size(lines);
+    const size_t hidden_by = is_hba(c) ? hba_rule_hidden_by(lines, n_before, line) : 0;
+
+    if (hidden_by != 0) {
+        (void)fprintf(c->err,
+                      "hactl: warning: earlier lines match all clients of the new one, so it has "
+                      "no effect; to put it before them: hactl hba insert %zu 'LINE'\n",
+                      hidden_by);
+    }
+    append_change(changes, c->options.verb, (long)place, line);
+}
+
+static void
+warn_of_default_rule(const struct context *c, const json_t *changes)
+{
+    const char *who = is_hba(c) ? hba_rule_unmatched(changes) : NULL;
+
+    if (who != NULL) {
+        (void)fprintf(c->err,
+                      "hactl: warning: %s that none of these rules matches, remote ones too, still "
+                      "log in with a password; to refuse them: hactl hba add 'host all all all "
+                      "reject'\n",
+                      who);
+    }
+}
+
 /* False, with a message, when the command line says no change. */
 static bool
-read_command(const struct context *c, size_t n_lines, json_t *changes, json_t *numbers)
+read_command(const struct context *c, const json_t *lines, json_t *changes, json_t *numbers)
 {
     const struct options *o = &c->options;
     char *end = NULL;
@@ -199,10 +238,10 @@ read_command(const struct context *c, size_t n_lines, json_t *changes, json_t *n
     const bool has_number = number > 0 && *end == 0;
 
     if (is_command(o, "load", 2)) {
-        return load(c, n_lines, changes, numbers);
+        return load(c, json_array_size(lines), changes, numbers);
     }
     if (is_command(o, "add", 2)) {
-        append_change(changes, o->verb, 0, o->words[1]);
+        add(c, lines, changes);
     } else if (is_command(o, "insert", 3) && has_number) {
         append_change(changes, o->verb, number, o->words[2]);
     } else if (is_command(o, "remove", 2) && has_number) {
@@ -219,25 +258,26 @@ read_command(const struct context *c, size_t n_lines, json_t *changes, json_t *n
 
 /* Numbers of lines mean something in one version only, so a change that has some is for that. */
 static enum exit_status
-change_lines(struct change *ch, int64_t version, size_t n_lines)
+change_lines(struct change *ch, int64_t version, const json_t *lines)
 {
     json_t *body = json_pack("{s:[]}", "changes");
+    json_t *changes = json_object_get(body, "changes");
     json_t *numbers = json_array();
     json_t *answer = NULL;
     enum exit_status status = EXIT_USAGE;
 
-    if (read_command(ch->context, n_lines, json_object_get(body, "changes"), numbers)) {
-        const bool is_add = is_command(&ch->context->options, "add", 2);
+    if (read_command(ch->context, lines, changes, numbers)) {
+        const bool appends = is_command(&ch->context->options, "add", 2) &&
+                             picture_int(json_array_get(changes, 0), "line") == 0;
 
-        status = document_ask(ch, is_add ? DOCUMENT_ANY_VERSION : version, body, &answer);
+        status = document_ask(ch, appends ? DOCUMENT_ANY_VERSION : version, body, &answer);
     }
     if (status == EXIT_REFUSED && answer != NULL) {
         status = json_array_size(numbers) > 0 ? refuse_file(ch, answer, numbers)
                                               : document_refuse(ch, picture_text(answer, "text"));
     }
-    if (status == EXIT_YES && json_array_size(numbers) > 0 &&
-        document_leaves_default_rule(json_object_get(body, "changes"))) {
-        (void)fputs("hactl: warning: " DOCUMENT_DEFAULT_RULE "\n", ch->context->err);
+    if (status == EXIT_YES && json_array_size(numbers) > 0) {
+        warn_of_default_rule(ch->context, changes);
     }
     json_decref(numbers);
     if (status == EXIT_YES) {
@@ -251,24 +291,6 @@ change_lines(struct change *ch, int64_t version, size_t n_lines)
     return status;
 }
 
-/* The first line that matches counts. */
-static void
-warn_of_last_reject(const struct context *c, const json_t *lines)
-{
-    const size_t n = json_array_size(lines);
-    const char *last = n == 0 ? "" : picture_text(json_array_get(lines, n - 1), "value");
-    int end = 0;
-
-    (void)sscanf(last, " host all all all reject%n", &end);
-    if (end != 0 && is_command(&c->options, "add", 2)) {
-        (void)fprintf(c->err,
-                      "hactl: warning: line %zu rejects all clients before the new line counts; "
-                      "to put one before it: hactl hba insert %zu 'LINE'\n",
-                      n,
-                      n);
-    }
-}
-
 /* Both verbs: the verb's name is that of the section. */
 enum exit_status
 verb_hba(struct context *c)
@@ -279,9 +301,7 @@ verb_hba(struct context *c)
     enum exit_status status = document_section(&ch, c, c->options.verb, &lines, &version);
 
     if (status == EXIT_YES) {
-        warn_of_last_reject(c, lines);
-        status = c->options.n_words == 0 ? list(&ch, lines)
-                                         : change_lines(&ch, version, json_array_size(lines));
+        status = c->options.n_words == 0 ? list(&ch, lines) : change_lines(&ch, version, lines);
     }
     json_decref(lines);
     return status;

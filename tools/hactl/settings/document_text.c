@@ -25,32 +25,6 @@ document_is_of_lines(const char *section)
     return strcmp(section, "hba") == 0 || strcmp(section, "ident") == 0;
 }
 
-bool
-document_leaves_default_rule(const json_t *changes)
-{
-    bool has_rules = false;
-    bool has_tls = false;
-    bool has_plain = false;
-
-    for (size_t i = 0; i < json_array_size(changes); i++) {
-        const json_t *change = json_array_get(changes, i);
-        char type[16];
-        char address[16];
-
-        if (strcmp(picture_text(change, "section"), "hba") != 0 ||
-            strcmp(picture_text(change, "op"), "add") != 0) {
-            continue;
-        }
-        has_rules = true;
-        if (sscanf(picture_text(change, "value"), "%15s all all %15s", type, address) == 2 &&
-            strcmp(address, "all") == 0) {
-            has_tls |= names_contain("host hostssl", type);
-            has_plain |= names_contain("host hostnossl", type);
-        }
-    }
-    return has_rules && !(has_tls && has_plain);
-}
-
 static bool
 is_of_options(const char *section)
 {

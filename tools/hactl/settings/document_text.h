@@ -21,13 +21,6 @@
 
 #define DOCUMENT_TWICE "this name stands in its section already"
 
-#define DOCUMENT_DEFAULT_RULE                                                                      \
-    "clients that none of these rules matches, remote ones too, still log in with a password; to " \
-    "refuse them: hactl hba add 'host all all all reject'"
-
-/* Whether the changes add rules to [hba], and none of those is for every client. */
-bool document_leaves_default_rule(const json_t *changes);
-
 /* True for hba and ident, whose entries are lines without names. */
 bool document_is_of_lines(const char *section);
 

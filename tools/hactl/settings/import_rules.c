@@ -6,6 +6,7 @@
 #include "store/document/document_mask.h"
 #include "tools/hactl/settings/document.h"
 #include "tools/hactl/settings/document_faults.h"
+#include "tools/hactl/settings/hba_rule.h"
 
 #define REFUSED_LINES_MAX 50
 #define BLANKS " \t\n"
@@ -36,33 +37,6 @@ leave(const struct import_rules *im, const char *section, size_t i, const char *
 
 /* ---- the text of a rule ---- */
 
-/* Moves `*at` to the next field, which may be a list. Returns its length; 0 at a comment. */
-static size_t
-next_field(const char **at)
-{
-    const char *end = *at += strspn(*at, BLANKS);
-
-    for (bool is_quoted = false; *end != '\0' && (is_quoted || strchr(BLANKS "#", *end) == NULL);) {
-        is_quoted ^= *end == '"';
-        end += !is_quoted && *end == ',' ? 1 + strspn(end + 1, BLANKS) : 1;
-    }
-    return (size_t)(end - *at);
-}
-
-/* Field `n`, from 0, as far as it fits. */
-static const char *
-field_of(const char *line, unsigned n, char out[64])
-{
-    size_t len = next_field(&line);
-
-    for (; n > 0; n--) {
-        line += len;
-        len = next_field(&line);
-    }
-    (void)snprintf(out, 64, "%.*s", (int)len, line);
-    return out;
-}
-
 /* The rule with a password in the place of `trust`, or NULL for any other. Without the rule, its
  * clients would meet the later ones, which may reject them. */
 static json_t *
@@ -71,9 +45,9 @@ with_password(const char *line)
     const char *method = line;
     size_t method_len = 0;
 
-    for (const char *at = line; next_field(&at) > 0; at += method_len) {
+    for (const char *at = line; hba_rule_next_field(&at) > 0; at += method_len) {
         method = at;
-        method_len = next_field(&at);
+        method_len = hba_rule_next_field(&at);
     }
     return method_len == strlen(TRUST) && strncmp(method, TRUST, method_len) == 0
                ? json_sprintf("%.*sscram-sha-256", (int)(method - line), line)
@@ -208,9 +182,9 @@ warn_of_gateways(const struct import_rules *im, const json_t *taken)
     for (size_t i = 0; i < json_array_size(taken); i++) {
         const char *line = picture_text(json_array_get(taken, i), "value");
 
-        has_tls |= names_contain("hostssl hostnossl", field_of(line, 0, field));
+        has_tls |= names_contain("hostssl hostnossl", hba_rule_field(line, 0, field));
         has_address |= strcmp(field, "local") != 0 &&
-                       !names_contain(SAME_AT_GATEWAYS, field_of(line, 3, field));
+                       !names_contain(SAME_AT_GATEWAYS, hba_rule_field(line, 3, field));
     }
     warn(im,
          has_address,
