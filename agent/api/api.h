@@ -30,6 +30,7 @@ struct api_board;
 struct api_figures;
 struct document;
 struct outlook;
+struct server_fit;
 
 /* What has become of the declared access, roles and databases on this member. */
 struct api_declared {
@@ -110,6 +111,7 @@ struct api_view {
     const char *settings_problem;    /* why the agent leaves out a setting; NULL = it does not */
     const struct document *document; /* for the tags and /config; may be NULL */
     const struct outlook *outlook;   /* NULL on a witness */
+    const struct server_fit *fit;    /* the same */
     const struct api_board *board;   /* may be NULL */
 };
 

@@ -6,6 +6,7 @@
 
 #include "agent/config/config_value.h"
 #include "agent/core/view/tags.h"
+#include "base/fit.h"
 #include "base/label.h"
 #include "base/text.h"
 #include "store/document/tag.h"
@@ -315,7 +316,7 @@ check_member(const struct document *doc, const char *address, uint32_t slot_ttl_
     if (tags.delay_ms != 0 && tags.is_clonefrom) {
         return err_set(err, HA_EINVAL, "clonefrom: a delayed member is never copied");
     }
-    if (slot_ttl_ms != 0 && tags.delay_ms >= slot_ttl_ms) {
+    if (fit_delay_outlasts_slot(tags.delay_ms, slot_ttl_ms)) {
         return err_set(err,
                        HA_EINVAL,
                        "delay: after a restart it would lose its slot; allowed: less than "

@@ -1,21 +1,19 @@
 /*
- * Whether the servers have room for all sessions of all gateways. The primary needs the most: it
- * serves Pgpool's read port too when there is no standby.
+ * Whether the servers have room for all sessions of all gateways. base/fit.h decides that.
  */
 #include <regex.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/core/io/gateway_facts.h"
+#include "base/fit.h"
 #include "base/names.h"
 #include "tools/hadeploy/hadeploy.h"
 
-#define MAX_CONNECTIONS_DEFAULT 100
 #define CHILDREN_DEFAULT 40
 #define READ_SESSIONS_DEFAULT 12
 #define PGBOUNCERS_DEFAULT 2
-#define POOL_SIZE_DEFAULT 20
-#define RESERVED 8 /* superuser_reserved_connections, as the agent sets it */
+#define RESERVED FIT_RESERVED_FOR_SUPERUSERS
 
 /* The last value in postgresql.conf, in a *_CONF variable, or in the words of pg_controldata. */
 static unsigned long
@@ -45,14 +43,13 @@ max_connections(const char *conf_file)
 {
     static const char NAME[] = "max_connections";
     const unsigned long deployed =
-        setting(NAME, get("POSTGRESQL_CONF"), setting(NAME, conf_file, MAX_CONNECTIONS_DEFAULT));
+        setting(NAME, get("POSTGRESQL_CONF"), setting(NAME, conf_file, INITDB_MAX_CONNECTIONS));
     /* `hactl settings` may have raised it. */
     const unsigned long running = setting(NAME, get("control"), 0);
 
     return running > deployed ? running : deployed;
 }
 
-/* The read port caches no connection, so its spare processes have none. */
 static unsigned long
 read_sessions(const char *port, const char *sessions)
 {
@@ -63,11 +60,13 @@ read_sessions(const char *port, const char *sessions)
 static void
 check_pgbouncers(unsigned long of_pgpools, unsigned long most)
 {
-    const unsigned long n_ports = number("PGBOUNCER_SESSION_PORT", 1) == 0 ? 1 : 2;
-    const unsigned long n = number("PGBOUNCER_REPLICAS", PGBOUNCERS_DEFAULT) * n_ports *
-                            setting("default_pool_size", get("PGBOUNCER_CONF"), POOL_SIZE_DEFAULT);
+    const unsigned long size =
+        setting("default_pool_size", get("PGBOUNCER_CONF"), strtoul(FIT_POOL_SIZE, NULL, 10));
+    const unsigned long n = number("PGBOUNCER_REPLICAS", PGBOUNCERS_DEFAULT) *
+                            fit_of_pgbouncer(size, number("PGBOUNCER_SESSION_PORT", 1) != 0);
 
-    if (names_contain("pgbouncer both", get("gateway")) && of_pgpools + n + RESERVED > most) {
+    if (names_contain("pgbouncer both", get("gateway")) &&
+        fit_connections((struct fit_gateways){of_pgpools, n}, most, RESERVED) != FIT_ROOM) {
         TELL("note the gateways can open %lu connections to the primary, %lu of them from "
              "PgBouncer for one role and database, but it has max_connections=%lu and reserves %d; "
              "raise that, or lower default_pool_size in PGBOUNCER_CONF",
@@ -91,7 +90,8 @@ keep_former_default(void)
 unsigned long
 connections_needed(unsigned long n_pgpools, unsigned long sessions)
 {
-    return n_pgpools * (sessions + GATEWAY_SPARE_CHILDREN + READ_SESSIONS_DEFAULT) + RESERVED;
+    return n_pgpools * fit_of_pgpool(sessions + GATEWAY_SPARE_CHILDREN, READ_SESSIONS_DEFAULT) +
+           RESERVED;
 }
 
 void
@@ -102,16 +102,17 @@ check_connections(const char *conf_file)
     const unsigned long n = number("n_pgpools", 0);
     const unsigned long children = number("PGPOOL_NUM_INIT_CHILDREN", CHILDREN_DEFAULT);
     const unsigned long reads = read_sessions("PGPOOL_READ_PORT", "PGPOOL_READ_SESSIONS");
-    const unsigned long each = children + GATEWAY_SPARE_CHILDREN + reads;
-    const unsigned long before =
-        number("had_pgpools", 0) * (number("had_children", 0) + GATEWAY_SPARE_CHILDREN +
-                                    read_sessions("had_read_port", "had_read_sessions"));
+    const unsigned long each = fit_of_pgpool(children + GATEWAY_SPARE_CHILDREN, reads);
+    const unsigned long before = number("had_pgpools", 0) *
+                                 fit_of_pgpool(number("had_children", 0) + GATEWAY_SPARE_CHILDREN,
+                                               read_sessions("had_read_port", "had_read_sessions"));
     /* A file that a release has accepted, and what runs already, get a warning only. 0.1.0 accepted
      * every size, and had neither a read port nor PGPOOL_REPLICAS. */
     const bool is_new_file =
         reads > 0 || is_set("PGPOOL_LOCAL") || n == number("PGPOOL_REPLICAS", 0);
 
-    if (n > 0 && n * each + RESERVED > most) {
+    if (fit_connections((struct fit_gateways){.of_pgpools = n * each}, most, RESERVED) ==
+        FIT_SHORT) {
         TELL("%s PGPOOL_NUM_INIT_CHILDREN=%lu: %sthe gateways can open %lu times %lu connections, "
              "%lu in all, to a server that has max_connections=%lu and reserves %d; allowed: fewer "
              "sessions or gateways, or max_connections=%lu in POSTGRESQL_CONF",

@@ -59,6 +59,9 @@ struct hapool_driver {
                       const struct hapool_fact *fact,
                       int64_t now);
 
+    /* How many connections the pooler can open to the primary (base/fit.h). */
+    unsigned long (*max_connections)(const struct hapool_config *config);
+
     /* Optional: how many more sessions the usual port has room for. */
     unsigned (*count_free)(const struct hapool_config *config);
 

@@ -53,9 +53,10 @@ tell(struct probe *p, const struct probe_place *place, unsigned sessions_full, b
     }
     text_make_printable(host);
     /* clang-format off */
-    p->call = hapool_agents_tell(place->agents, json_pack("{s:s,s:s,s:s,s:I,s:i,s:b,s:b}",
+    p->call = hapool_agents_tell(place->agents, json_pack("{s:s,s:s,s:s,s:I,s:i,s:b,s:I,s:b}",
         "host", host, "kind", place->driver->name, "why", why, "reign", (json_int_t)p->reached,
         "sessions_full", (int)sessions_full, "has_left", has_left,
+        "max_connections", (json_int_t)place->driver->max_connections(place->config),
         "awaits_name", place->listing == LISTING_AWAITED));
     /* clang-format on */
 }

@@ -47,6 +47,7 @@ static bool
 read_entry(const json_t *o, struct gateway_entry *g)
 {
     const json_int_t n_full = json_integer_value(json_object_get(o, "sessions_full"));
+    const json_int_t n_most = json_integer_value(json_object_get(o, "max_connections"));
 
     g->kind = 0;
     while (g->kind < GATEWAY_KIND_COUNT && strcmp(KINDS[g->kind].name, get_text(o, "kind")) != 0) {
@@ -56,6 +57,7 @@ read_entry(const json_t *o, struct gateway_entry *g)
     copy_printable(g->host, sizeof g->host, get_text(o, "host"));
     copy_printable(g->why, sizeof g->why, get_text(o, "why"));
     g->sessions_full = n_full > 0 && n_full <= UINT16_MAX ? (unsigned)n_full : 0;
+    g->max_connections = n_most > 0 && n_most <= UINT16_MAX ? (unsigned)n_most : 0;
     g->reign = (uint64_t)json_integer_value(json_object_get(o, "reign"));
     g->awaits_name = json_is_true(json_object_get(o, "awaits_name"));
     g->has_left = json_is_true(json_object_get(o, "has_left"));
@@ -242,6 +244,7 @@ gateway_roll_json(const struct gateway_roll *roll, struct mono now)
         put_int(o, "good_ms", mono_sub(now, g->good_at));
         put_u64(o, "reign", g->reign);
         put_int(o, "sessions_full", g->sessions_full);
+        put_int(o, "max_connections", g->max_connections);
         put_bool(o, "awaits_name", g->awaits_name);
         put_bool(o, "has_left", g->has_left);
         put_bool(o, "has_replaced", g->has_replaced);

@@ -40,6 +40,8 @@ struct gateway_entry {
     bool has_left;
     bool has_replaced; /* another one */
     char why[240];     /* its last probe has failed; "" = it has not */
+    /* The most that the gateway can open to the primary; 0 = it has not said. */
+    unsigned max_connections;
 };
 
 struct gateway_roll {

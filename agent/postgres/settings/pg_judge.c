@@ -20,7 +20,7 @@
 #include "agent/postgres/datadir/pg_control.h"
 #include "agent/postgres/process/pg_judge_run.h"
 #include "agent/postgres/settings/pg_initdb_args.h"
-#include "agent/postgres/settings/pg_machine.h"
+#include "agent/postgres/settings/pg_sizes.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "base/memory.h"
@@ -402,19 +402,18 @@ pg_judge_new_sizes(const struct postgres *pg,
     static const struct {
         const char *name;
         int64_t per_mb; /* of the units in which the server tells it */
-        bool is_of_disk;
     } SIZES[] = {
-        {"shared_buffers", (1 << 20) / BLOCK_BYTES, false},
-        {"maintenance_work_mem", 1024, false},
-        {"max_wal_size", 1, true},
-        {"min_wal_size", 1, true},
+        {"shared_buffers", (1 << 20) / BLOCK_BYTES},
+        {"maintenance_work_mem", 1024},
+        {"max_wal_size", 1},
+        {"min_wal_size", 1},
     };
     struct candidate c = {.pg = pg, .conf = conf};
     char fault[HA_ERR_TEXT_MAX];
-    char wal[PG_PATH_MAX + 32];
+    char resource[PG_SIZES_RESOURCE_MAX];
+    struct pg_sizes machine = {0};
 
     (void)snprintf(c.program, sizeof c.program, "%s/postgres", pg->paths.bin_dir);
-    (void)snprintf(wal, sizeof wal, "%s/pg_wal", pg->config.pgdata);
     for (size_t i = 0; i < HA_COUNT_OF(SIZES); i++) {
         const char *name = SIZES[i].name;
         const char *value = pg_user_conf_get(conf, name);
@@ -424,18 +423,16 @@ pg_judge_new_sizes(const struct postgres *pg,
             continue;
         }
         const int64_t mb = ask_value(&c, name, fault, sizeof fault) / SIZES[i].per_mb;
-        const uint64_t has_mb =
-            SIZES[i].is_of_disk ? pg_machine_disk_mb(wal) : pg_machine_memory_mb();
 
         (void)close(c.file);
-        if (has_mb != 0 && mb >= (int64_t)has_mb) {
+        pg_sizes_read_machine(pg, &machine);
+        if (mb > 0 && pg_sizes_exceeded(&machine, name, (uint64_t)mb, resource) != NULL) {
             return err_set(err,
                            HA_EINVAL,
-                           "%s=%s: this member has %llu MB of %s; allowed: less than that",
+                           "%s=%s: this member has %s; allowed: less than that",
                            name,
                            value,
-                           (unsigned long long)has_mb,
-                           SIZES[i].is_of_disk ? "disk for WAL" : "memory");
+                           resource);
         }
     }
     return HA_OK;

@@ -14,6 +14,7 @@
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/settings/pg_adopt.h"
 #include "agent/postgres/settings/pg_declared.h"
+#include "agent/postgres/settings/pg_fit.h"
 #include "agent/postgres/settings/pg_least.h"
 #include "agent/postgres/settings/pg_owned.h"
 #include "agent/postgres/settings/pg_settings.h"
@@ -40,6 +41,7 @@ struct pg_running {
     bool is_told;
     uint64_t unread_since_ms; /* 0 = the server has read what was written */
     bool is_unread_for_long;
+    struct server_fit fit;
 };
 
 /* --- the server's list --- */
@@ -280,6 +282,9 @@ tell(struct postgres *pg)
     take_least(pg, &f);
     f.only_lowers = only_lowers && f.pending[0] != '\0';
     take_fault(pg, &f);
+    if (r->list != NULL) {
+        pg_fit_read(pg, r->list, r->len, &r->altered, &r->fit);
+    }
     if (f.pending[0] != '\0' && strcmp(f.pending, pg->facts.settings.pending) != 0) {
         pg_log(pg, LOG_LEVEL_INFO, "pending_restart", "a restart is needed for %s", f.pending);
     }
@@ -415,6 +420,12 @@ pg_running_walk(const struct postgres *pg, pg_running_fn visit, void *data)
             visit_name(pg, name, NULL, visit, data);
         }
     }
+}
+
+const struct server_fit *
+pg_running_fit(const struct postgres *pg)
+{
+    return &pg->running->fit;
 }
 
 const char *

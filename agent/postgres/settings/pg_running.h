@@ -16,6 +16,7 @@
 #include "base/err.h"
 
 struct postgres;
+struct server_fit;
 
 /* One setting of this node. Its texts are valid during the callback. */
 struct pg_running_row {
@@ -30,6 +31,8 @@ typedef void (*pg_running_fn)(void *data, const struct pg_running_row *row);
 
 /* Calls `visit` once for each setting that a file, the agent or an operator gives. */
 void pg_running_walk(const struct postgres *pg, pg_running_fn visit, void *data);
+
+const struct server_fit *pg_running_fit(const struct postgres *pg);
 
 /* PostgreSQL's words for what it has refused, or "". Valid until the loop goes on. */
 const char *pg_running_refusal(const struct postgres *pg);

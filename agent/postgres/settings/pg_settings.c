@@ -18,6 +18,7 @@
 #include "agent/postgres/settings/pg_least.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_text.h"
+#include "base/fit.h"
 
 #define FAILOVER_SLOTS_SINCE 17 /* major version */
 #define RESERVING_FROM 40       /* max_connections; a smaller server keeps PostgreSQL's three */
@@ -154,9 +155,9 @@ add_connection_defaults(const struct postgres *pg, struct pg_text *text)
     if (pg->adopted->has_reserve || pg->adopted->max_connections < RESERVING_FROM) {
         return;
     }
-    pg_text_add(text, "superuser_reserved_connections = 8\n");
+    pg_text_add(text, "superuser_reserved_connections = %d\n", FIT_RESERVED_FOR_SUPERUSERS);
     if (pg->facts.version >= PG_RESERVED_FOR_ROLES_SINCE) {
-        pg_text_add(text, "reserved_connections = 2\n");
+        pg_text_add(text, "reserved_connections = %d\n", FIT_RESERVED_FOR_REWINDS);
     }
 }
 

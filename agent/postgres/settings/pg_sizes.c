@@ -10,6 +10,7 @@
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/settings/pg_machine.h"
 #include "agent/postgres/settings/pg_user_conf.h"
+#include "base/fit.h"
 
 /* A parallel index build or VACUUM may keep all of maintenance_work_mem in /dev/shm, and each of
  * PostgreSQL's eight parallel workers may belong to another one. */
@@ -27,12 +28,12 @@ static const struct {
     unsigned least_mb;
     unsigned most_mb;
 } SIZES[PG_SIZE_COUNT] = {
-    [PG_SIZE_BUFFERS] = {"shared_buffers", "128MB", 25, 0, 0, 16, 8192},
+    [PG_SIZE_BUFFERS] = {"shared_buffers", INITDB_SHARED_BUFFERS, 25, 0, 0, 16, 8192},
     [PG_SIZE_CACHE] = {"effective_cache_size", "", 75, 0, 0, 48, 1U << 23},
     [PG_SIZE_MAINTENANCE] =
         {"maintenance_work_mem", "", 5, 0, SHM_PERCENT, DEFAULT_MAINTENANCE_MB, 1024},
-    [PG_SIZE_MAX_WAL] = {"max_wal_size", "1GB", 200, 10, 0, 256, 4096},
-    [PG_SIZE_MIN_WAL] = {"min_wal_size", "80MB", 10, 2, 0, 80, 1024},
+    [PG_SIZE_MAX_WAL] = {"max_wal_size", INITDB_MAX_WAL_SIZE, 200, 10, 0, 256, 4096},
+    [PG_SIZE_MIN_WAL] = {"min_wal_size", INITDB_MIN_WAL_SIZE, 10, 2, 0, 80, 1024},
 };
 
 static size_t
@@ -84,8 +85,16 @@ pg_sizes_take_line(struct pg_sizes *sizes, const char *name, const char *value)
     }
 }
 
+bool
+pg_sizes_is_given(const struct pg_sizes *sizes, const char *name)
+{
+    const size_t i = index_of(name);
+
+    return i < PG_SIZE_COUNT && sizes->is_given[i];
+}
+
 void
-pg_sizes_measure(struct postgres *pg, struct pg_sizes *sizes)
+pg_sizes_read_machine(const struct postgres *pg, struct pg_sizes *sizes)
 {
     char wal[PG_PATH_MAX + 32];
 
@@ -93,6 +102,12 @@ pg_sizes_measure(struct postgres *pg, struct pg_sizes *sizes)
     sizes->memory_mb = pg_machine_memory_mb();
     sizes->disk_mb = pg_machine_disk_mb(wal);
     sizes->shm_mb = pg_machine_disk_mb(SHM);
+}
+
+void
+pg_sizes_measure(struct postgres *pg, struct pg_sizes *sizes)
+{
+    pg_sizes_read_machine(pg, sizes);
     if (sizes->memory_mb == 0 && is_on(pg, sizes)) {
         pg_log(pg,
                LOG_LEVEL_INFO,
@@ -101,16 +116,14 @@ pg_sizes_measure(struct postgres *pg, struct pg_sizes *sizes)
     }
 }
 
-const char *
-pg_sizes_risk(const char *name, const char *value, char out[PG_SIZES_RISK_MAX])
+static const char *
+shm_risk(uint64_t shm_mb, const char *name, const char *value, char out[PG_SIZES_RISK_MAX])
 {
     const uint64_t mb = pg_user_conf_bytes(value, 'k') >> 20;
 
     if (index_of(name) != PG_SIZE_MAINTENANCE || mb <= DEFAULT_MAINTENANCE_MB) {
         return NULL;
     }
-    const uint64_t shm_mb = pg_machine_disk_mb(SHM);
-
     (void)snprintf(
         out,
         PG_SIZES_RISK_MAX,
@@ -118,6 +131,50 @@ pg_sizes_risk(const char *name, const char *value, char out[PG_SIZES_RISK_MAX])
         ", which has %llu MB",
         (unsigned long long)shm_mb);
     return shm_mb != 0 && mb > shm_mb / 2 ? out : NULL;
+}
+
+const char *
+pg_sizes_risk(const char *name, const char *value, char out[PG_SIZES_RISK_MAX])
+{
+    return shm_risk(pg_machine_disk_mb(SHM), name, value, out);
+}
+
+/* effective_cache_size only informs the planner, and takes nothing. */
+const char *
+pg_sizes_exceeded(const struct pg_sizes *sizes,
+                  const char *name,
+                  uint64_t mb,
+                  char out[PG_SIZES_RESOURCE_MAX])
+{
+    const size_t i = index_of(name);
+
+    if (i == PG_SIZE_COUNT || i == PG_SIZE_CACHE) {
+        return NULL;
+    }
+    const bool is_of_disk = SIZES[i].disk_percent != 0;
+    const uint64_t has_mb = is_of_disk ? sizes->disk_mb : sizes->memory_mb;
+
+    (void)snprintf(out,
+                   PG_SIZES_RESOURCE_MAX,
+                   "%llu MB of %s",
+                   (unsigned long long)has_mb,
+                   is_of_disk ? "disk for WAL" : "memory");
+    return has_mb != 0 && mb >= has_mb ? out : NULL;
+}
+
+const char *
+pg_sizes_misfit(const struct pg_sizes *sizes,
+                const char *name,
+                const char *value,
+                char out[PG_SIZES_RISK_MAX])
+{
+    char resource[PG_SIZES_RESOURCE_MAX];
+
+    if (pg_sizes_exceeded(sizes, name, pg_user_conf_bytes(value, 'k') >> 20, resource) == NULL) {
+        return shm_risk(sizes->shm_mb, name, value, out);
+    }
+    (void)snprintf(out, PG_SIZES_RISK_MAX, "the server can use up its %s", resource);
+    return out;
 }
 
 /* The smaller of `mb` and that share of a resource, which is then the reason. */

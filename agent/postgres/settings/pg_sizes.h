@@ -46,10 +46,28 @@ int pg_sizes_turn_on(const struct postgres *pg, const char *pgdata, struct err *
 void pg_sizes_take_line(struct pg_sizes *sizes, const char *name, const char *value);
 void pg_sizes_measure(struct postgres *pg, struct pg_sizes *sizes);
 
+/* The same measurement without a line in the log, for any thread. */
+void pg_sizes_read_machine(const struct postgres *pg, struct pg_sizes *sizes);
+
+bool pg_sizes_is_given(const struct pg_sizes *sizes, const char *name);
+
 #define PG_SIZES_RISK_MAX 160
+#define PG_SIZES_RESOURCE_MAX 48
+
+/* What a setting of `mb` would take all of, such as "512 MB of memory". Gives `out` or NULL. */
+const char *pg_sizes_exceeded(const struct pg_sizes *sizes,
+                              const char *name,
+                              uint64_t mb,
+                              char out[PG_SIZES_RESOURCE_MAX]);
 
 /* As pg_user_conf_risk(), for a size that is too large for this machine. Gives `out` or NULL. */
 const char *pg_sizes_risk(const char *name, const char *value, char out[PG_SIZES_RISK_MAX]);
+
+/* Either of the two, for a value with its unit, and by the last measurement. */
+const char *pg_sizes_misfit(const struct pg_sizes *sizes,
+                            const char *name,
+                            const char *value,
+                            char out[PG_SIZES_RISK_MAX]);
 
 /* False for a setting that is not left to sizing. */
 bool pg_sizes_get(const struct postgres *pg,

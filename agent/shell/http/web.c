@@ -19,6 +19,7 @@
 #include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/health/pg_outlook.h"
 #include "agent/postgres/health/pg_watch.h"
+#include "agent/postgres/settings/pg_running.h"
 #include "agent/postgres/upgrade/pg_upgrade.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/backup/backup.h"
@@ -132,6 +133,7 @@ view_now(const struct agent *agent)
     log_get_figures(&figures);
     return (struct api_view){.core = &agent->core,
                              .outlook = outlook,
+                             .fit = outlook != NULL ? pg_running_fit(agent->postgres) : NULL,
                              .board = reports_board(agent),
                              .now = clock_mono(),
                              .wall_ms = clock_wall_ms(),

@@ -95,3 +95,10 @@ def a_gateway_that_is_frozen_in_a_hold_is_named_until_it_answers(run):
         check(n1.status()["hold"], "the end of the hold has ended the finding")
         freeze(second, signal.SIGCONT)
         restart.result()
+
+
+@scenario
+def pools_that_could_fill_the_primary_are_a_note_with_a_cure(run):
+    lab, _ = cluster(run, nodes=1, bouncers=1, env={"POSTGRESQL_CONF": "max_connections=47"})
+    finding = follow(lab, "connections_short")
+    check(finding["severity"] == "note" and "can open 40 " in finding["text"], finding)

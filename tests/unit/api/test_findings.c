@@ -15,11 +15,13 @@
 #include "agent/api/findings/findings.h"
 #include "agent/api/findings/verdict.h"
 #include "agent/core/io/outlook.h"
+#include "agent/core/io/server_fit.h"
 #include "base/level.h"
 #include "tests/unit/core/core_scenes.h"
 
 static struct core core;
 static struct api_board board;
+static struct server_fit fit;
 
 /* The verdict's title, and the codes of all findings but the notes. Valid until the next call. */
 static const char *
@@ -27,7 +29,7 @@ look(void)
 {
     static char seen[400];
     const struct api_view view = {
-        .core = &core, .now = core.now, .wall_ms = SCENE_WALL_MS, .board = &board};
+        .core = &core, .now = core.now, .wall_ms = SCENE_WALL_MS, .board = &board, .fit = &fit};
     struct picture p;
 
     picture_make(&p, &view);
@@ -61,6 +63,7 @@ set_up(void **state)
     json_decref(board.mutes);
     json_decref(board.before);
     scene_healthy(&core, 1);
+    fit = (struct server_fit){0};
     board = (struct api_board){.reports = json_object(), .mutes = json_object()};
     gateway_primary_follow(&board.primary, core.state.reign, mono_add(core.now, -60000));
     return 0;
@@ -282,6 +285,37 @@ a_crash_loop_or_an_earlier_release_leaves_no_gateway_to_be_missed(void **state)
 }
 
 static void
+the_gateways_that_stay_must_fit_into_max_connections(void **state)
+{
+    struct gateway_roll *roll = &board.gateways;
+
+    (void)state;
+    scene_healthy(&core, 0);
+    fit = (struct server_fit){
+        .max_connections = 100, .next_max_connections = 100, .reserved_connections = 8};
+    hear("a", 2, "", false);
+    hear("b", 1, "", false);
+    hear("c", 0, "", false);
+    for (size_t i = 0; i < roll->n; i++) {
+        roll->at[i].kind = GATEWAY_KIND_PGPOOL;
+        roll->at[i].max_connections = 46;
+    }
+    assert_string_equal(look(), "Healthy:"); /* c may be about to replace a */
+    roll->at[1].first_at = roll->at[2].first_at = mono_add(core.now, -120000);
+    json_t *said = gateway_roll_json(roll, core.now);
+
+    *roll = (struct gateway_roll){0};
+    gateway_roll_take(roll, said, core.now);
+    json_decref(said);
+    assert_string_equal(look(), "Needs attention: connections_short");
+    roll->at[2].kind = GATEWAY_KIND_PGBOUNCER;
+    assert_string_equal(look(), "Healthy:");
+    assert_non_null(finding_with_id(board.before, "connections_short/"));
+    fit.next_max_connections = 99;
+    assert_string_equal(look(), "Needs attention: connections_short");
+}
+
+static void
 a_cause_is_known_at_least_as_grave_and_hides_no_outage(void **state)
 {
     (void)state;
@@ -384,6 +418,7 @@ main(void)
                                set_up),
         cmocka_unit_test_setup(a_primary_without_inodes_takes_no_writes, set_up),
         cmocka_unit_test_setup(an_old_postgresql_is_a_note_that_nobody_is_told_of, set_up),
+        cmocka_unit_test_setup(the_gateways_that_stay_must_fit_into_max_connections, set_up),
         cmocka_unit_test_setup(a_cause_is_known_at_least_as_grave_and_hides_no_outage, set_up),
         cmocka_unit_test_setup(a_lost_machine_hides_its_own_gateway_and_no_other_fault, set_up),
         cmocka_unit_test_setup(a_muted_cause_does_not_hide_that_writes_fail, set_up),

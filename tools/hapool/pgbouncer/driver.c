@@ -5,9 +5,11 @@
 #include "tools/hapool/pgbouncer/pgbouncer.h"
 
 #include <signal.h>
+#include <stdlib.h>
 #include <sys/param.h>
 #include <sys/resource.h>
 
+#include "base/fit.h"
 #include "tools/hapool/pgbouncer/oldest.h"
 #include "tools/hapool/pgbouncer/peers.h"
 #include "tools/hapool/pgbouncer/pool.h"
@@ -204,6 +206,14 @@ stop(const struct hapool_config *config, pid_t pooler)
     }
 }
 
+static unsigned long
+max_connections(const struct hapool_config *config)
+{
+    const char *size = settings_get(&config->settings, "default_pool_size", FIT_POOL_SIZE);
+
+    return fit_of_pgbouncer(strtoul(size, NULL, 10), config->port_session != 0);
+}
+
 const struct hapool_driver pgbouncer_driver = {
     .name = "pgbouncer",
     .title = "PgBouncer",
@@ -217,6 +227,7 @@ const struct hapool_driver pgbouncer_driver = {
     .reload = reload,
     .follow = follow,
     .oldest = oldest,
+    .max_connections = max_connections,
     .stop = stop,
     .health = pgbouncer_health,
 };

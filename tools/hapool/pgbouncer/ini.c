@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/fit.h"
 #include "fence/gateway_login.h"
 #include "fence/pooled_mark.h"
 #include "fence/pooled_state.h"
@@ -32,7 +33,7 @@ static const char DEFAULTS[] =
     "max_client_conn = 5000\n"
     "listen_backlog = 4096\n"
     "; hapool lowers these before a pause, and a reload restores them.\n"
-    "default_pool_size = 20\n"
+    "default_pool_size = " FIT_POOL_SIZE "\n"
     "reserve_pool_size = 0\n"
     "; After a failed login a pool refuses clients for this long (15 s by default).\n"
     "server_login_retry = 0.1\n"
