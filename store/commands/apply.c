@@ -345,7 +345,7 @@ apply_level(struct state *s, const struct command *c)
         !all_speak(s, c->to_level)) {
         return HA_EREFUSED;
     }
-    if (s->level < LEVEL_ORIGIN && c->to_level >= LEVEL_ORIGIN) {
+    if (s->came_from == 0 && s->level <= LEVEL_ORIGIN && c->to_level >= LEVEL_ORIGIN) {
         s->came_from = s->level;
     }
     s->level = c->to_level;

@@ -232,7 +232,7 @@ later_level_fields(struct codec io,
     }
     if (s->level >= LEVEL_ORIGIN) {
         codec_u8(io, &s->came_from);
-        (void)codec_check(io, s->came_from < LEVEL_ORIGIN);
+        (void)codec_check(io, s->came_from <= LEVEL_ORIGIN && s->came_from < s->level);
         codec_bool(io, &s->is_never_alone);
     }
     if (s->level >= LEVEL_ENVIRONMENT) {

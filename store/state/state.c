@@ -43,7 +43,7 @@ state_origin(const struct state *state)
 {
     const uint8_t level = state->level < LEVEL_ORIGIN ? state->level : state->came_from;
 
-    if (level == 0) {
+    if (level == 0 || level == LEVEL_ORIGIN) {
         return state->level == 0 ? ORIGIN_UNKNOWN : ORIGIN_NEW;
     }
     return level < LEVEL_CONSENT ? ORIGIN_BEFORE_0_3_0 : ORIGIN_0_3_0;

@@ -185,7 +185,7 @@ struct state {
     uint64_t era;        /* grows when an operator's force cuts the history off; 0 = never */
     uint8_t level;       /* in force: of all that members write to each other; 0 until founded */
     uint8_t level_wish;  /* enum level_wish */
-    uint8_t came_from;   /* level 8: the level before that one; 0 = founded at 8 or later */
+    uint8_t came_from;   /* level 8: its last level below 8; else 8 once it has left 8; else 0 */
 
     struct declaration declaration; /* the wish in force */
     uint64_t generation;            /* of the declaration, grows by one with every change */

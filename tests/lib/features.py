@@ -67,6 +67,8 @@ IN_CI = {
         "rejoin lost_commits_are_counted_shown_and_kept_until_they_are_discarded"],
     "replication slots": ["rejoin slots_outlive_a_switchover"],
     "settings": ["settings a_change_reaches_every_server_by_reload"],
+    "settings that fit together": [
+        "settings an_import_leaves_the_stock_sizes_out_of_a_new_installation"],
     "Pgpool-II and HAProxy": ["gateway every_role_logs_in_through_pgpool_until_it_is_locked",
                               "gateway a_client_that_leaves_pgpool_at_any_point_frees_its_locks"],
     "sessions pass Pgpool-II by": ["gateway seeded_conversations_get_a_direct_sessions_answers",

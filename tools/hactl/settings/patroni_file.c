@@ -84,9 +84,8 @@ static const struct {
 };
 /* clang-format on */
 
-/* -1 if it is no number. */
-static double
-amount_of(const char *text, double unit)
+double
+patroni_file_amount(const char *text, double unit)
 {
     char *end;
     const double number = strtod(text, &end);
@@ -103,7 +102,7 @@ const char *
 patroni_file_cost(const char *name, const char *value)
 {
     for (size_t i = 0; i < HA_COUNT_OF(COSTS); i++) {
-        const double amount = amount_of(value, COSTS[i].unit);
+        const double amount = patroni_file_amount(value, COSTS[i].unit);
 
         if (names_contain(COSTS[i].names, name) &&
             (amount < COSTS[i].least || amount > COSTS[i].most)) {
@@ -186,7 +185,7 @@ read_count(const struct patroni_file *f, json_t *config, size_t mode, struct gua
 {
     char number[PATRONI_NUMBER_MAX];
     const char *text = patroni_value_text("", json_object_get(config, COUNT), number);
-    const double count = text == NULL ? -1 : amount_of(text, 1);
+    const double count = text == NULL ? -1 : patroni_file_amount(text, 1);
 
     if (text != NULL && (mode == SYNC_OFF || (count >= 1 && count <= had->count))) {
         leave(f, COUNT, mode == SYNC_OFF ? "no effect without " MODE : "HA_SYNC_COUNT is no lower");
@@ -256,7 +255,7 @@ read_number(const struct patroni_file *f, const struct patroni_number *n, const 
     char number[PATRONI_NUMBER_MAX];
     const char *text = patroni_value_text("", value, number);
     const double unit = strstr(n->key, "ttl") != NULL ? 1000 : 1;
-    const double amount = text == NULL ? -1 : amount_of(text, unit) / unit;
+    const double amount = text == NULL ? -1 : patroni_file_amount(text, unit) / unit;
 
     if (amount >= (double)n->least && amount < 1e15) {
         (void)snprintf(number, sizeof number, "%lld", patroni_number_value(n, (json_int_t)amount));

@@ -32,4 +32,7 @@ void patroni_file_read(json_t *config, const json_t *declaration, struct patroni
 /* What that value costs against Hawser's default, or NULL. */
 const char *patroni_file_cost(const char *name, const char *value);
 
+/* In milliseconds or bytes; `unit` is that of a bare number. -1 if the text is no number. */
+double patroni_file_amount(const char *text, double unit);
+
 #endif

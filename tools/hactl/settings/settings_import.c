@@ -11,6 +11,7 @@
 #include "tools/hactl/settings/document_text.h"
 #include "tools/hactl/settings/import_file.h"
 #include "tools/hactl/settings/import_rules.h"
+#include "tools/hactl/settings/import_stock.h"
 #include "tools/hactl/settings/patroni_file.h"
 #include "tools/hactl/settings/settings_restart.h"
 
@@ -121,6 +122,7 @@ take_settings(const struct import *im)
     const char *key;
     json_t *change;
 
+    import_stock_sift(im->ch, &im->file, im->warnings);
     sift_libraries(im, "shared_preload_libraries");
     sift_libraries(im, "session_preload_libraries");
     sift_settings(im);

@@ -125,6 +125,8 @@ a_cluster_remembers_the_release_that_it_came_from(void **unused)
         {{LEVEL_POSITION, LEVEL_CONSENT, LEVEL_ORIGIN}, ORIGIN_0_3_0},
         {{LEVEL_CONSENT}, ORIGIN_0_3_0},
         {{LEVEL_ORIGIN}, ORIGIN_NEW},
+        {{LEVEL_ORIGIN, LEVEL_CURRENT}, ORIGIN_NEW},
+        {{LEVEL_CURRENT}, ORIGIN_NEW},
     };
     static uint8_t bytes[SNAPSHOT_BYTES_MAX];
     static struct state back;
@@ -143,6 +145,7 @@ a_cluster_remembers_the_release_that_it_came_from(void **unused)
 
         assert_int_equal(snapshot_decode(&back, bytes, len), HA_OK);
         assert_int_equal(state_origin(&back), ways[w].origin);
+        assert_int_equal(back.came_from != 0, ways[w].levels[1] != 0);
         if (core.state.level == LEVEL_ORIGIN) {
             assert_int_equal(apply(COMMAND_LEVEL, NEXT), HA_OK);
             assert_int_equal(state_origin(&core.state), ways[w].origin);
