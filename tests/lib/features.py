@@ -71,6 +71,11 @@ IN_CI = {
         "settings an_import_leaves_the_stock_sizes_out_of_a_new_installation"],
     "Pgpool-II and HAProxy": ["gateway every_role_logs_in_through_pgpool_until_it_is_locked",
                               "gateway a_client_that_leaves_pgpool_at_any_point_frees_its_locks"],
+    "a login at Pgpool-II is a login at PostgreSQL": [
+        "gateway role_changes_and_logins_give_the_servers_verdicts_at_pgpool",
+        "gateway no_pooled_connection_outlives_a_change_of_its_role",
+        "gateway libpq_logs_in_at_pgpool_with_any_password_and_binds_the_channel",
+        "gateway pool_hba_and_pool_passwd_hold_beside_scram_for_all"],
     "sessions pass Pgpool-II by": ["gateway seeded_conversations_get_a_direct_sessions_answers",
                                    "gateway with_balancing_a_failed_commit_is_never_a_success",
                                    "gateway newer_clients_log_in_at_pgpool"],
@@ -88,6 +93,11 @@ IN_CI = {
     "a table from the backups": ["backup a_dropped_table_comes_back_as_the_manual_says"],
     "one database from the backups": ["backup one_database_opens_where_all_do_not_fit"],
     "one database is set back": ["backup a_bad_migration_is_undone_in_one_database"],
+    "an application's life": [
+        "backup another_servers_dump_is_loaded_however_it_was_saved",
+        "backup extensions_and_a_locale_are_added_later",
+        "backup a_removed_application_loses_its_data_only_on_request",
+        "settings a_database_comes_back_as_private_as_it_was_and_with_its_extensions"],
     "major upgrade": ["upgrade three_members_are_upgraded_under_a_writer"],
     "second site": ["site sites_change_roles"],
     "the gateway of a second site": [
