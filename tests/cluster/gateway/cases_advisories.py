@@ -49,7 +49,7 @@ def pgpool_runs_no_watchdog_and_takes_no_certificate_for_a_login(_run, lab):
         g = restart(lab.gateways[0], **env)
         check(listening_ports(g) == {gateways.PORT, gateways.READ_PORT, gateways.PCP_PORT},
               f"{env}: the gateway listens at {listening_ports(g)}")
-        rules = g.exec("cat", "/run/hapool/pool_hba.conf").stdout
+        rules = g.exec("grep", "-v", "^#", "/run/hapool/pool_hba.conf").stdout
         check(set(re.findall(r"\S+$", rules, re.M)) <= {"reject", "password", "scram-sha-256"},
               f"{env}: {rules}")
     for name, value, why in (("PGPOOL_CONF", "use_watchdog=on", "set by hapool"),

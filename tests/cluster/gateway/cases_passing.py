@@ -267,7 +267,7 @@ def answers_to(g, data, tls):
 
 @sharing
 def a_login_may_be_slow_or_hasty_but_not_malformed(_run, lab):
-    g, version = gateway(lab), struct.pack("!i", PROTOCOL)
+    g, version = gateway(lab, PGPOOL_SCRAM="listed"), struct.pack("!i", PROTOCOL)
     for tls in False, True:
         for body, sqlstate in ((version, b"08P01"), (version + b"user\0app", b"08P01"),
                                (version + b"user\0app\0name\0", b"08P01"), (b"\0\2\0\0", b"0A000")):

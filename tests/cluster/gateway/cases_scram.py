@@ -411,6 +411,19 @@ def a_malformed_or_repeated_answer_opens_no_pooled_connection(_run, lab):
 
 
 @sharing
+def a_proof_may_come_late_or_together_with_a_statement(_run, lab):
+    g, login = gateway(lab), create_application(lab, "hasty")
+    early = message("Q", b"SELECT '1 early'\0")
+    for tls in False, True:
+        pooled(g, login, tls)
+        got = verdict(at(g), login, tls, lambda n, m: m + early * (n == 2))
+        check(got.state == "early", got)
+    pooled(g, login)
+    got = verdict(at(g), login, edit=lambda n, m: let_pass(2.5) or m)  # the connection expires
+    check(got.pid, got)
+
+
+@sharing
 def a_client_that_does_not_answer_loses_its_session_of_pgpool(_run, lab):
     logins = [create_application(lab, name) for name in ("mute", "mute_copy")]
     for scram in ("all", "listed"):
