@@ -81,6 +81,7 @@ OWNERS = {
     r"raft(\.h|/)": ["raft/", "tests/"],
     r"libpq-fe\.h": ["agent/postgres/sql/pg_query.c", "tools/hapool/pgbouncer/",
                      "tools/hapool/probe.h", "tools/hactl/backup/dump.c", "tools/hactl/app/sql.h",
+                     "tools/hapool/copies.h",
                      "tools/hactl/gateway/query.c", "fence/ha_fence/asker.c", "tests/"],
     r"uv\.h": ["raft/", "agent/net/", "agent/postgres/", "agent/pcp/", "agent/shell/",
               "agent/events/", "base/system/offload.h", "tests/"],
