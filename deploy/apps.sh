@@ -116,7 +116,7 @@ list_apps() {
 SELECT coalesce(rolname, app) AS application, pg_size_pretty(pg_database_size(d.oid)) AS size,
     coalesce(j->>'datlocale', j->>'daticulocale', datcollate) AS locale,
     (SELECT count(*) FROM pg_stat_activity WHERE usename = rolname) AS sessions,
-    (SELECT pg_size_pretty(sum(pg_database_size(oid))) FROM pg_database WHERE datdba = a.oid
+    (SELECT coalesce(pg_size_pretty(sum(pg_database_size(oid))), '') FROM pg_database WHERE datdba = a.oid
         AND datname ~ '^hawser_loading_|_(before|undone)_[0-9_]{15}\$') AS "freed by app restore --finish",
     CASE WHEN d.oid IS NULL THEN 'incomplete; repeat app add, or app remove'
         WHEN $IS_REMOVED THEN 'removed; its data are kept'

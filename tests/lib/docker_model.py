@@ -277,7 +277,8 @@ class Engine:
         if kind == "containers" and "status" in filters:
             return [{"Id": "task"}]
         found = [thing for thing in self.state[kind] if all(
-            any(self.matches(thing, key, value) for value in filters[key]) for key in filters)]
+            (all if key == "label" else any)(self.matches(thing, key, v) for v in filters[key])
+            for key in filters)]
         return [{"Id": image["Id"], "RepoTags": image["RepoTags"]} for image in found] \
             if kind == "images" else found
 
