@@ -42,6 +42,7 @@ struct gateway_entry {
     char why[240];     /* its last probe has failed; "" = it has not */
     /* The most that the gateway can open to the primary; 0 = it has not said. */
     unsigned max_connections;
+    char refused_copies[128]; /* the roles for which it has another password than the servers */
 };
 
 struct gateway_roll {
