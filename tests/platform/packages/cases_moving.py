@@ -6,6 +6,7 @@ import time
 
 from harness import check, only_full, read
 import cases_first_hour as hour
+import cases_recipe
 import cases_release
 import lab as labs
 import neighbours
@@ -130,3 +131,29 @@ def miniflux_moves_in_and_out_and_another_application_notices_nothing(run):
         check(all_tasks(lab) == tasks, "a database or a gateway has restarted")
         check("no task restarts" in reader.shell("deploy/hawser check"), "a deployment restarts")
     hour.on_engines(run, follow)
+
+
+def take_over(lab, reader):
+    """First its gateways keep their copies of the passwords, and then they do without."""
+    reader.shell("deploy/hawser app add notes", seconds=900)
+    old = password_of(reader)
+    cases_recipe.take_new_files(reader, "new")
+    reader.shell(cases_recipe.recipe(), seconds=1500)
+    check(re.search(r"notes .* ok", reader.shell("deploy/hawser app list")), "it is not listed")
+    reader.shell("deploy/hawser app password notes --new", seconds=900)
+    new = password_of(reader)
+    check(logs_in(lab, new) and not logs_in(lab, old), "a gateway has the old password")
+    reader.shell("echo PGPOOL_SCRAM=all >>deploy/hawser.env; deploy/hawser deploy --wait",
+                 seconds=900)
+    check(logs_in(lab, new), "the way over locks it out")
+    reader.shell("deploy/hawser app remove notes --drop-data")
+    check("notes" not in reader.shell("docker secret ls"), "a secret stays")
+
+
+@only_full
+def an_application_of_the_last_release_is_taken_over(run):
+    def follow(lab, reader):
+        cases_recipe.install(lab, reader)
+        take_over(lab, reader)
+    cases_release.on_engines(run, 3, follow,
+                             files=cases_release.earlier_release(cases_recipe.LAST_RELEASE))

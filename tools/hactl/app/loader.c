@@ -104,7 +104,9 @@ refuse_broken_dump(const struct loader *l)
     const struct sql *s = &l->staging->superuser;
 
     if (sql_is_well(s)) {
-        (void)err_set(s->err, l->foreign != NULL ? HA_EINVAL : HA_EFAILED, "the dump is cut short");
+        (void)err_set(s->err,
+                      l->foreign != NULL ? HA_EINVAL : HA_EFAILED,
+                      "the dump is cut short, or has a zero byte");
     }
 }
 
