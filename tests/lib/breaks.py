@@ -119,7 +119,7 @@ def scratch_tree():
     os.chmod(tree, 0o755)
     try:
         shutil.copytree(ROOT, tree, dirs_exist_ok=True, symlinks=True,
-                        ignore=shutil.ignore_patterns("build*", ".git", "__pycache__"))
+                        ignore=shutil.ignore_patterns("build", "build-*", ".git", "__pycache__"))
         subprocess.run(["meson", "setup", f"{tree}/build", tree], check=True,
                        capture_output=True)
         yield tree
