@@ -73,10 +73,10 @@ services:
         cd /secrets
         if [ ! -s superadmin_pass ]; then
             rm -f starting /gateway/starting
-            echo 'export HA_SYNC=$${HA_SYNC:-quorum} HA_SHORT_LEASE_MS=$${HA_SHORT_LEASE_MS:-500}' >starting
-            echo 'export HA_STATEMENT_RESERVE=$${HA_STATEMENT_RESERVE:-auto}' >>starting
-            echo 'export HA_DIVERGED=$${HA_DIVERGED:-acknowledged}' >>starting
-            echo '[ "$$PGBACKREST_REPO1_RETENTION_FULL" ] || export HA_BACKUP_KEEP=$${HA_BACKUP_KEEP:-7d}' >>starting
+            printf '%s\n' 'export HA_SYNC=$${HA_SYNC:-quorum} HA_SHORT_LEASE_MS=$${HA_SHORT_LEASE_MS:-500}' \
+                'export HA_STATEMENT_RESERVE=$${HA_STATEMENT_RESERVE:-auto}' \
+                'export HA_DIVERGED=$${HA_DIVERGED:-acknowledged}' \
+                '[ "$$PGBACKREST_REPO1_RETENTION_FULL" ] || export HA_BACKUP_KEEP=$${HA_BACKUP_KEEP:-7d}' >starting
             echo 'export PGPOOL_SCRAM=$${PGPOOL_SCRAM:-all}' >/gateway/starting
             sync starting /gateway/starting
         fi
