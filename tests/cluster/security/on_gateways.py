@@ -116,3 +116,23 @@ def a_gateway_gets_a_certificate_for_its_names_alone(run):
     company.install(gateway, {"CA": own.root + ca})
     labs.wait_for("the gateway to take the new file", lambda: verified_sql(
         lab, gateway, own.root, gateway.ip).stdout.strip() == node.ip, 90, 0.2)
+
+
+@scenario
+def pgpool_shows_the_intermediate_ca_of_its_certificate(run):
+    lab = run.cluster(nodes=1, lease_ms=10000, is_new=True)
+    gateway, ca = lab.gateways[0], signing.greeting(lab.nodes[0])["ca"]
+    own = company.Company(run, "department", parent=company.Company(run, "company"))
+    gateway.power_off()
+    gateway.start(**company.install(gateway, own.issue(gateway.ip) | {"CA": own.root + ca}))
+    gateway.wait_right()
+
+    def log_in(root):
+        labs.write_private(f"{run.dir}/root.crt", root)
+        return lab.client(labs.PSQL, "-XAtwc", "SELECT 1", f"host={gateway.ip} user=postgres "
+                          f"port={gateway.sql_port} passfile={lab.dir}/secrets/pgpass "
+                          "channel_binding=require sslmode=verify-full "
+                          f"sslrootcert={run.dir}/root.crt", check=False)
+    check((done := log_in(own.root)).stdout == "1\n", done.stderr)
+    said = log_in(ca).stderr
+    run.repelled("a gateway is of another CA than its client's", "verify failed" in said, said)
