@@ -20,13 +20,17 @@ find_sick_servers(const struct finder *f)
         if (m->is_fresh && m->status.health > HEALTH_WELL) {
             json_t *finding =
                 finding_warn(f, m->address, RULE_NONE, "%s", health_text(m->status.health));
+            const bool is_low = m->status.health == HEALTH_DISK_LOW;
 
             finding_set_title(finding, "Sick");
             finding_advise(finding,
-                           "Look at that machine with `df` and `dmesg`. If the server hangs: "
-                           "`hactl restart NODE`.",
+                           is_low
+                               ? "Make room on that machine's disk, or enlarge it. Remove nothing "
+                                 "in PostgreSQL's directory."
+                               : "Look at that machine with `df` and `dmesg`. If the server hangs: "
+                                 "`hactl restart NODE`.",
                            NULL);
-            finding_blame(finding, m->status.health == HEALTH_DISK_LOW ? FINDING_CLUSTER : NULL);
+            finding_blame(finding, is_low ? FINDING_CLUSTER : NULL);
         }
     }
 }

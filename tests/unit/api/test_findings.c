@@ -349,6 +349,15 @@ a_lost_machine_hides_its_own_gateway_and_no_other_fault(void **state)
 }
 
 static void
+a_standbys_low_disk_is_one_entry(void **state)
+{
+    (void)state;
+    scene_peer(&core, 2)->status.health = HEALTH_DISK_LOW;
+    assert_string_equal(look(), "Not ready: sick not_ready(hidden)");
+    assert_non_null(strstr(get_text(json_array_get(board.before, 0), "do"), "Make room"));
+}
+
+static void
 a_muted_cause_does_not_hide_that_writes_fail(void **state)
 {
     (void)state;
@@ -421,6 +430,7 @@ main(void)
         cmocka_unit_test_setup(the_gateways_that_stay_must_fit_into_max_connections, set_up),
         cmocka_unit_test_setup(a_cause_is_known_at_least_as_grave_and_hides_no_outage, set_up),
         cmocka_unit_test_setup(a_lost_machine_hides_its_own_gateway_and_no_other_fault, set_up),
+        cmocka_unit_test_setup(a_standbys_low_disk_is_one_entry, set_up),
         cmocka_unit_test_setup(a_muted_cause_does_not_hide_that_writes_fail, set_up),
         cmocka_unit_test_setup(a_failing_archive_stays_until_the_next_primary_has_tried_it, set_up),
         cmocka_unit_test_setup(
