@@ -101,12 +101,16 @@ def a_foreign_file_moves_the_primary_to_where_room_is(site):
 def a_full_standby_stays_down_and_votes(run):
     with Cluster(run) as site:
         _, n2, n3 = site.nodes
-        site.table(0)
-        site.begin(900, 900, 300)
+        site.begin(1200, 1200, 700)
+        # Only replay ends a server for want of room. A WAL receiver that fails is started again.
+        n3.sql("SELECT pg_wal_replay_pause()")
+        site.sparse_table(200)
+        lsn = site.sql("SELECT pg_current_wal_flush_lsn()")
+        wait_for("n3 to receive", lambda: n3.sql(
+            f"SELECT pg_last_wal_receive_lsn() >= '{lsn}'") == "t")
         with foreign_file(site, n3):
-            wait_for("a large INSERT", lambda: site.attempt(f"INSERT INTO big {rows(40)}") == "ok")
-            wait_for("n3 to stay down", lambda: advice.findings(n2, "standby_full") or site.attempt(
-                f"INSERT INTO big {rows(5)}") is None, 90, 0.5)
+            n3.sql("SELECT pg_wal_replay_resume()", check=False)
+            wait_for("n3 to stay down", lambda: advice.findings(n2, "standby_full"), 90, 0.5)
             check(not site.bystander.errors, f"wiki has noticed: {site.bystander.errors}")
             n_ends = n3.log_text().count("ev=server_gone")
             n2.kill_agent(signal.SIGSTOP)  # so that the change needs the vote of n3
