@@ -34,14 +34,16 @@ def find_chromium():
 class Browser:
     """One tab. `requests` and `complaints` grow with what it sends and what its console shows."""
 
-    def __init__(self, lab=None, place=None):
-        """Without a lab it has no network at all, and its profile is in `place`."""
-        self.home = tempfile.mkdtemp(prefix="browser-", dir=lab.dir if lab else place)
+    def __init__(self, lab=None, place=None, namespace=None, ca=None):
+        """Without a lab its profile is in `place`, and its only network is that of `namespace`."""
+        if lab:
+            place, namespace, ca = lab.dir, f"{lab.prefix}-sw", lab.hactl("ca", check=True).stdout
+        self.home = tempfile.mkdtemp(prefix="browser-", dir=place)
         self.requests, self.complaints = [], []
         self.unread, self.n_calls, self.session = b"", 0, None
-        if lab:
-            self.trust(lab.hactl("ca", check=True).stdout)
-        network = ["ip", "netns", "exec", f"{lab.prefix}-sw"] if lab else ["unshare", "--net"]
+        if ca:
+            self.trust(ca)
+        network = ["ip", "netns", "exec", namespace] if namespace else ["unshare", "--net"]
         # Chromium wants its pipes as descriptors 3 and 4.
         with open(f"{self.home}/chromium.log", "wb") as log:
             self.process = subprocess.Popen(
@@ -171,3 +173,13 @@ class Browser:
         clip = {"x": 0, "y": 0, "width": width, "height": int(height) + 20, "scale": 1}
         return base64.b64decode(
             self.call("Page.captureScreenshot", clip=clip, captureBeyondViewport=True)["data"])
+
+    def save_picture(self, path, down_to="footer"):
+        """pngquant, if it is installed, makes the file a third as large."""
+        data = self.screenshot(down_to)
+        if shutil.which("pngquant"):
+            data = subprocess.run(["pngquant", "--nofs", "--strip", "-"], input=data,
+                                  stdout=subprocess.PIPE, check=True).stdout
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        with open(path, "wb") as f:
+            f.write(data)

@@ -64,6 +64,7 @@ class Place:
         self.is_full = args.full
         self.is_wanted = args.full or name in args.names
         self.is_kept = args.keep
+        self.pictures = getattr(args, "screenshots", None)
         self.notes = []
 
     def call(self, function):

@@ -209,12 +209,6 @@ def a_switchover_is_made_by_keyboard_and_shown_live(run):
     page.wait_text("#verdict", f"{primary.name} accepts writes, and 2 standbys stream")
     run.open(leader)
     run.wait_verdict("Healthy")
-    if run.pictures:
-        run.hactl("settings", "set", "HA_FAILOVER=auto")
-        page.wait_text("#settings", "automatic")
-        run.wait_verdict("Healthy")
-        run.picture("healthy", "#topology")
-        run.hactl("settings", "unset", "HA_FAILOVER")
     run.hactl("tags", "unset", primary.name, "dc")
 
 

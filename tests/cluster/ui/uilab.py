@@ -3,10 +3,6 @@
 The cases run in turn and share both, so each takes back what it changed, or calls drop().
 A case fails if the page has thrown an exception or broken its Content-Security-Policy.
 """
-import os
-import shutil
-import subprocess
-
 import browser
 import clusters
 from clusters import labs
@@ -31,7 +27,6 @@ def drop(keeps_logs=False):
 class Run(clusters.Run):
     def __init__(self, name, args):
         super().__init__(name, args)
-        self.pictures = args.screenshots
         self.lab = self.page = None
 
     def shared(self):
@@ -78,15 +73,8 @@ class Run(clusters.Run):
                       saw=lambda: self.page.text("body"))
 
     def picture(self, name, down_to="footer"):
-        """With --screenshots. pngquant, if it is installed, makes the file a third as large."""
         if self.pictures:
-            data = self.page.screenshot(down_to)
-            if shutil.which("pngquant"):
-                data = subprocess.run(["pngquant", "--nofs", "--strip", "-"], input=data,
-                                      stdout=subprocess.PIPE, check=True).stdout
-            os.makedirs(self.pictures, exist_ok=True)
-            with open(f"{self.pictures}/{name}.png", "wb") as f:
-                f.write(data)
+            self.page.save_picture(f"{self.pictures}/{name}.png", down_to)
 
     def call(self, function):
         function(self)

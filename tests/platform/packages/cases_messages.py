@@ -1,8 +1,10 @@
 """The events of a year on real engines, and each message that the owner's phone gets."""
+import contextlib
 import re
 import time
 
 from harness import Missing, check, only_full
+import browser
 import cases_first_hour as hour
 import cases_recipe
 import lab as labs
@@ -60,6 +62,16 @@ class Year:
         node.power_on()
         sshd.start(self.lab, node)
         labs.wait_for("its database", lambda: shop.containers(node, "hawser_database"), 180, 1)
+
+
+def look_at_the_page(run, year):
+    """The README shows this page."""
+    ca = year.reader.shell(f"{hour.IN_DATABASE}hactl ca")
+    with contextlib.closing(browser.Browser(None, run.dir, year.lab.switch, ca)) as page:
+        page.open(f"https://{year.primary.ip}:8008/ui")
+        page.wait_text("#verdict", "Healthy")
+        if run.pictures:
+            page.save_picture(f"{run.pictures}/healthy.png", "#topology")
 
 
 def update(year):
@@ -145,6 +157,7 @@ def each_incident_of_a_year_is_one_message_and_its_end_one_more(run):
         nas = neighbours.Nas(lab)
         try:
             year = Year(lab, reader, nas)
+            look_at_the_page(run, year)
             for event in EVENTS:
                 event(year)
         finally:
