@@ -25,7 +25,12 @@ note_end_of_life(const struct finder *f, int major, time_t now)
                                       major,
                                       LAST_YEAR_OF(major));
 
-        finding_advise(finding, "Upgrade to a newer major version, which still gets fixes.", NULL);
+        finding_advise(
+            finding,
+            "Upgrade to a newer major version. Give all members an image or packages with both "
+            "versions, then type `hactl upgrade MAJOR --check`, and the same without --check, "
+            "which stops writes for a while. On a Swarm, use `deploy/hawser upgrade`.",
+            NULL);
         finding_set_item(finding, "major");
     }
 }

@@ -81,10 +81,11 @@ find_rejected_clients(const struct finder *f)
     const struct picture_member *m = f->picture->leader;
 
     if (m != NULL && m->status.pg.rejects_clients) {
-        finding_advise(finding_add(f, m->address, "%s: the primary rejects all clients", m->name),
-                       "It has yet to accept the declared lines of pg_hba. Fix what the line "
-                       "`Access` of `hactl status` names.",
-                       NULL);
+        finding_advise(
+            finding_add(f, m->address, "%s: the primary rejects all clients", m->name),
+            "It has yet to accept its access rules (pg_hba). Correct the rule that the line "
+            "`Access` of `hactl status` names, in your HA_HBA_FILE or with `hactl hba`.",
+            NULL);
     }
 }
 
@@ -140,7 +141,11 @@ find_failover(const struct finder *f)
         put_bool(finding, "is_lossless", true);
     }
     finding_blame(finding, before->holder_address);
-    finding_advise(finding, "Find out why the former primary was lost.", "hactl events");
+    finding_advise(finding,
+                   "Nothing is urgent if `hactl status` lists the former primary as a standby "
+                   "again. On its machine, `uptime` shows a reboot, and `dmesg` a lack of memory "
+                   "or a bad disk. To see what happened when:",
+                   "hactl events");
     (void)snprintf(item, sizeof item, "%llu", (unsigned long long)row->reign);
     finding_set_item(finding, item);
 }
@@ -167,7 +172,11 @@ find_lost_members(const struct finder *f)
                                       words[0] != 0 ? "; its agent has ended: " : "",
                                       words);
 
-        finding_advise(finding, "Check that machine, its agent and its network.", NULL);
+        finding_advise(finding,
+                       "Check that machine: switch it on, or repair its network; it then rejoins "
+                       "by itself. If it is up, read its agent's log: `deploy/hawser logs` for a "
+                       "stack, `docker compose logs`, or on Debian `journalctl -u hawser-agent`.",
+                       NULL);
         if (m->is_known && (m->status.is_stopping || m->status.is_leaving)) {
             finding_set_planned(finding, REBOOT_S);
         }
@@ -205,7 +214,10 @@ find_not_ready(const struct finder *f)
         json_t *finding = finding_add(f, NULL, "NOT READY for a failover: %s", f->readiness->text);
 
         finding_advise(
-            finding, "Remove that cause. This says what each member waits for:", "hactl explain");
+            finding,
+            "Keep the primary's machine running. Start any member that does not answer, and follow "
+            "the other advice of `hactl status`. This says what each member waits for:",
+            "hactl explain");
         finding_blame(finding, find_missing_voter(f->picture, false));
     }
 }
@@ -239,7 +251,8 @@ find_no_election(const struct finder *f)
         json_t *finding = finding_add(f, NULL, "No agent can choose another primary now");
 
         finding_advise(finding,
-                       "Start the members that are missing, and check the network between them.",
+                       "Start the members that do not answer in `hactl members`. If all run, open "
+                       "TCP port 7420 (HA_PEER_PORT) between their machines.",
                        NULL);
         finding_blame(finding, find_missing_voter(f->picture, false));
     }
@@ -274,7 +287,8 @@ find_idle_standbys(const struct finder *f)
                                       failure);
 
         finding_advise(finding,
-                       failure[0] != 0 ? "Remove that cause; the copy is tried again by itself."
+                       failure[0] != 0 ? "Repair what that error names; `hactl log --postgres` has "
+                                         "all of it. The copy is tried again by itself."
                                        : rule_to_do(st->rule),
                        NULL);
         put_int(finding, "rule", st->rule);
@@ -299,7 +313,9 @@ find_lagging_standbys(const struct finder *f)
                                        "%s has %llu MB to replay, more than HA_MAX_LAG",
                                        m->name,
                                        (unsigned long long)(m->replay_lag >> 20)),
-                           "If this lasts, look at its disk, its load and its network.",
+                           "Nothing if the lag shrinks in `hactl status --watch`. Otherwise pause "
+                           "large imports, and stop other heavy work on that machine (`top`), or "
+                           "give it a faster disk.",
                            NULL);
         }
     }
@@ -317,7 +333,8 @@ find_unshared_outlooks(const struct finder *f)
             (board == NULL || json_object_get(board->reports, m->address) == NULL)) {
             finding_advise(
                 finding_add(f, m->address, "%s warns about its disks or its vacuum", m->name),
-                "Its own page has the warning, and so has `hactl status`.",
+                "Type `hactl status`, which asks that member too, and follow the advice there. Its "
+                "own page has the warning as well.",
                 NULL);
         }
     }
@@ -355,8 +372,10 @@ find_unprotected_commits(const struct finder *f)
         json_t *finding = finding_add(
             f, m->address, "Commits wait for fewer standbys than HA_SYNC_COUNT asks for");
 
-        finding_advise(
-            finding, "Bring a standby back; `hactl status` shows which one is away.", NULL);
+        finding_advise(finding,
+                       "Bring a standby back: start any machine that does not answer in `hactl "
+                       "status`, or follow the advice there.",
+                       NULL);
         finding_blame(finding, find_missing_voter(f->picture, true));
     }
 }
@@ -369,8 +388,9 @@ find_no_backups(const struct finder *f)
     backup_record_read(f->picture->view->document, &record);
     if (record.repository == 0 && f->picture->core->state.cluster_id != 0) {
         finding_advise(finding_add(f, NULL, "No backups: standbys do not replace them"),
-                       "Set HA_BACKUP to a directory that all machines share, or to an sftp:// or "
-                       "s3:// address, and deploy; unless another tool makes the backups.",
+                       "Set HA_BACKUP in hawser.env (or compose.yml) to a directory that all "
+                       "machines share, to sftp://USER@HOST/PATH or to s3://BUCKET/PATH, and "
+                       "deploy; unless another tool makes the backups.",
                        NULL);
     }
 }
@@ -409,8 +429,9 @@ find_unproven_backups(const struct finder *f)
 
         finding_set_label(finding);
         finding_advise(finding,
-                       "Set HA_BACKUP_DRILL_DIR to a directory with room, and type `hactl backups "
-                       "drill`; or add --node with a member that has room.",
+                       "A drill is a trial restore. Enlarge that disk, or set HA_BACKUP_DRILL_DIR "
+                       "to a directory with room, and type `hactl backups drill`; or add --node "
+                       "with a member that has room.",
                        NULL);
     }
 }
@@ -487,7 +508,9 @@ find_nobody_told(const struct finder *f)
     if (!is_anybody_told && f->picture->core->state.cluster_id != 0) {
         finding_advise(
             finding_add(f, NULL, "Nobody is told of findings"),
-            "Set HA_NOTIFY_FILE, or NOTIFY_SECRET on a Swarm, unless Prometheus tells you.",
+            "Put a URL such as https://ntfy.sh/SECRET-TOPIC into a file that HA_NOTIFY_FILE names; "
+            "on a Swarm, into a Docker secret that NOTIFY_SECRET in hawser.env names. Deploy, and "
+            "type `hactl notify test`. Skip this if Prometheus tells you.",
             NULL);
     }
     json_decref(told);

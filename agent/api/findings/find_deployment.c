@@ -215,7 +215,11 @@ find_due_switchover(const struct finder *f)
                                   s->declaration.primary,
                                   p->leader->address);
 
-    finding_advise(finding, "If this lasts, see what the switchover waits for:", "hactl explain");
+    finding_advise(finding,
+                   "Start the declared primary if it is off. To keep the one that serves, make it "
+                   "the PRIMARY_IP in hawser.env (or compose.yml), put the other among "
+                   "REPLICAS_IP, and deploy. To see what the switchover waits for:",
+                   "hactl explain");
     finding_blame(finding, s->declaration.primary);
 }
 

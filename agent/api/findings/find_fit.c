@@ -92,7 +92,11 @@ add_long_delays(const struct finder *f)
                                           m->status.delay_ms / 1000,
                                           ttl_ms / 1000);
 
-            finding_advise(finding, "Raise HA_SLOT_TTL, or shorten the tag delay.", NULL);
+            finding_advise(
+                finding,
+                "Raise HA_SLOT_TTL to twice the delay with `hactl settings set "
+                "HA_SLOT_TTL=SECONDS`, or shorten the delay with `hactl tags set NODE delay=TIME`.",
+                NULL);
             finding_set_item(finding, "delay");
         }
     }
@@ -121,7 +125,10 @@ find_misfit_settings(const struct finder *f)
                                       m->why);
 
         (void)snprintf(command, sizeof command, "hactl settings list %s", m->name);
-        finding_advise(finding, "Lower or remove that value. To see where it is set:", command);
+        finding_advise(finding,
+                       "Lower or remove that value where it is set, or override it with `hactl "
+                       "settings set NAME=VALUE`. To see where it is set:",
+                       command);
         finding_set_item(finding, m->name);
     }
     if (p->is_leader) {

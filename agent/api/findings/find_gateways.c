@@ -17,10 +17,11 @@
 #define TOGETHER_MS 8000 /* between the last words of a gateway and a member that died at once */
 #define WHY_MAX 1200
 #define DOUBT_TO_DO                                                                                \
-    "This ends by itself, or becomes `Writes fail` with a cause. If it recurs, look at the load "  \
-    "and the disks."
+    "Wait: this ends by itself, or becomes `Writes fail` with a cause. If it recurs, stop other "  \
+    "heavy work on the machines (`top`), and look for disk errors (`dmesg`)."
 #define FULL_TO_DO                                                                                 \
-    "Make the clients' pools smaller, or raise PGPOOL_NUM_INIT_CHILDREN and max_connections."
+    "Make the applications' connection pools smaller, or raise PGPOOL_NUM_INIT_CHILDREN and "      \
+    "max_connections (in POSTGRESQL_CONF) in hawser.env or compose.yml, and deploy."
 
 static const struct gateway_roll *
 roll_of(const struct finder *f)
@@ -125,11 +126,19 @@ static void
 advise_on_gateways(json_t *finding, bool has_vanished)
 {
     if (has_vanished) {
-        finding_advise(finding,
-                       "Start the gateway again. Only if it is gone for good, type:",
-                       "hactl gateway forget");
+        finding_advise(
+            finding,
+            "Start the gateway again, or its machine. For a stack, `deploy/hawser status` says why "
+            "it does not run; elsewhere use `docker compose up -d`, or on Debian start the service "
+            "hawser-pgpool or hawser-pgbouncer. Only if it is gone for good, type:",
+            "hactl gateway forget");
     } else {
-        finding_advise(finding, "Remove that cause; the gateway's log has more.", NULL);
+        finding_advise(
+            finding,
+            "Check that the gateway's machine reaches the primary's PostgreSQL port. Its log has "
+            "the whole error: `deploy/hawser logs pgpool` for a stack, `docker compose logs "
+            "pgpool`, or on Debian `journalctl -u hawser-pgpool`; likewise for pgbouncer.",
+            NULL);
     }
 }
 
@@ -168,7 +177,11 @@ find_no_gateway(const struct finder *f)
         const struct gateway_view *g = &f->picture->core->gateways.at[0];
         json_t *finding = finding_add(f, NULL, "No Pgpool-II serves: %s: %s", g->address, g->why);
 
-        finding_advise(finding, "Start the gateways, or correct PGPOOL_HOSTS.", "hactl gateway");
+        finding_advise(
+            finding,
+            "Start the gateways; for a stack, `deploy/hawser status` says why they do not run. If "
+            "they run, correct their addresses in the members' PGPOOL_HOSTS. Then check them:",
+            "hactl gateway");
         finding_set_item(finding, gateway_kind_title(GATEWAY_KIND_PGPOOL));
         finding_set_own(f, finding);
     }
@@ -298,8 +311,10 @@ find_wrong_gateways(const struct finder *f)
             finding_advise(finding,
                            *rule_to_do(g->rule) != '\0'
                                ? rule_to_do(g->rule)
-                               : "This should take seconds. Restart that gateway's container, and "
-                                 "read its log if the finding returns.",
+                               : "This should take seconds. If it stays, restart that gateway, "
+                                 "which ends its sessions: `docker service update --force "
+                                 "STACK_pgpool` for a stack, `docker compose restart pgpool`, or "
+                                 "on Debian the service hawser-pgpool. Then check it:",
                            "hactl gateway");
             finding_blame(finding, machine_of(f, g));
         }
@@ -384,8 +399,8 @@ find_all_gateways_full(const struct finder *f)
     }
     finding_advise(
         finding_add(f, NULL, "All %u sessions of the gateways are in use%s", n_sessions, who),
-        "Restart that application, and limit it with `ALTER ROLE ... CONNECTION "
-        "LIMIT`. " FULL_TO_DO,
+        "Restart that application, and limit it, as with `hactl query -c \"ALTER ROLE NAME "
+        "CONNECTION LIMIT 20\"`. " FULL_TO_DO,
         NULL);
 }
 
@@ -442,8 +457,9 @@ find_refused_copies(const struct finder *f)
                             g->refused_copies);
 
             finding_advise(finding,
-                           "Deploy with PGPOOL_SCRAM=all and without these roles in "
-                           "PGPOOL_USERS_FILE, or correct the gateway's copy.",
+                           "Set PGPOOL_SCRAM=all in hawser.env (or compose.yml), take these roles "
+                           "out of PGPOOL_USERS_FILE if you have one, and deploy. The gateway then "
+                           "needs no copies of their passwords.",
                            NULL);
             put_text(finding, "subject", g->host);
             finding_set_item(finding, g->name);
@@ -459,7 +475,9 @@ find_interpreting_gateways(const struct finder *f)
     for (const struct gateway_view *g = all->at; g < all->at + all->n; g++) {
         if (g->has_view && g->view.is_interpreting) {
             finding_advise(add_about(f, g, " " GATEWAY_INTERPRETING_WARNING),
-                           "Update the gateway, or remove the setting that its log names.",
+                           "Update a gateway that is older than 0.4.0. Otherwise remove the "
+                           "setting that its log names (on a Swarm: `deploy/hawser logs pgpool`) "
+                           "from hawser.env or compose.yml, and deploy.",
                            NULL);
         }
     }
@@ -472,9 +490,10 @@ find_balancing_gateways(const struct finder *f)
 
     for (const struct gateway_view *g = all->at; g < all->at + all->n; g++) {
         if (g->has_view && g->view.is_balancing) {
-            finding_advise(add_about(f, g, ": " GATEWAY_BALANCE_WARNING),
-                           "Deploy the gateway with PGPOOL_LOAD_BALANCE=off.",
-                           NULL);
+            finding_advise(
+                add_about(f, g, ": " GATEWAY_BALANCE_WARNING),
+                "Set PGPOOL_LOAD_BALANCE=off in hawser.env (or compose.yml), and deploy.",
+                NULL);
         }
     }
 }

@@ -29,11 +29,12 @@ find_few_connections(const struct finder *f)
                                   CONNECTIONS_PERCENT,
                                   (unsigned long long)s->max_connections);
 
-    finding_advise(finding,
-                   "Make the applications' pools smaller, or raise max_connections. To see who has "
-                   "them:",
-                   "hactl query -c \"SELECT usename, datname, pg_catalog.count(*) "
-                   "FROM pg_catalog.pg_stat_activity GROUP BY 1, 2\" --pinned");
+    finding_advise(
+        finding,
+        "Make the applications' connection pools smaller, or raise the limit with `hactl settings "
+        "set max_connections=N` and `hactl restart --pending`. To see who has them:",
+        "hactl query -c \"SELECT usename, datname, pg_catalog.count(*) "
+        "FROM pg_catalog.pg_stat_activity GROUP BY 1, 2\" --pinned");
 }
 
 void
@@ -61,14 +62,15 @@ find_clocks_apart(const struct finder *f)
         }
     }
     if (most_ms - least_ms > CLOCKS_APART_MS) {
-        finding_advise(finding_add(f,
-                                   NULL,
-                                   "The clock of %s is %lld s ahead of that of %s",
-                                   first->name,
-                                   (long long)((most_ms - least_ms + 500) / 1000),
-                                   last->name),
-                       "Synchronize the clocks of all machines, with NTP.",
-                       NULL);
+        finding_advise(
+            finding_add(f,
+                        NULL,
+                        "The clock of %s is %lld s ahead of that of %s",
+                        first->name,
+                        (long long)((most_ms - least_ms + 500) / 1000),
+                        last->name),
+            "Synchronize the clocks with NTP: type `timedatectl set-ntp true` on each machine.",
+            NULL);
     }
 }
 
@@ -84,7 +86,11 @@ find_weakened_policy(const struct finder *f)
     }
     json_t *finding = finding_add(f, NULL, "Less protection: %s", board->weakened);
 
-    finding_advise(finding, "If nobody meant that, deploy the former file again.", "hactl events");
+    finding_advise(finding,
+                   "Nothing, if that was meant. Otherwise put the former value back into "
+                   "hawser.env and deploy, or set it back with `hactl settings set` if it was "
+                   "changed that way. To see when it happened:",
+                   "hactl events");
     (void)snprintf(item, sizeof item, "%lld", (long long)board->weakened_at.ms);
     finding_set_item(finding, item);
 }

@@ -78,7 +78,11 @@ find_site_lag(const struct finder *f)
                         name_of(f),
                         (unsigned long long)((core->site.primary_lsn - core->pg.lsn) >> 20));
 
-        finding_advise(finding, "If this lasts, look at the network between the sites.", NULL);
+        finding_advise(
+            finding,
+            "Nothing if that figure shrinks in `hactl status --watch`. Otherwise pause large "
+            "imports at the other site, or give the link between the sites more bandwidth.",
+            NULL);
     }
 }
 
@@ -142,7 +146,10 @@ find_waiting_restart(const struct finder *f)
         json_t *finding = finding_add(
             f, address_of(f), "Stop waits: %s: %s. It stops within a minute", name_of(f), obstacle);
 
-        finding_advise(finding, "Remove that obstacle, or wait.", NULL);
+        finding_advise(finding,
+                       "Nothing: it stops by itself. Remove that obstacle if you can, as by "
+                       "starting a member that is away, or the stop may interrupt the writes.",
+                       NULL);
     }
 }
 
@@ -156,7 +163,8 @@ find_open_backups(const struct finder *f)
         (void)snprintf(command, sizeof command, "hactl backups close --node %s", address_of(f));
         finding_advise(
             finding_add(f, address_of(f), "The backups are open on %s, at %s", name_of(f), time),
-            "The copy goes by itself when nobody uses it, or with:",
+            "Somebody has restored a temporary copy there, to read earlier data. It goes by itself "
+            "when nobody uses it. To remove it now, which leaves the backups as they are:",
             command);
     }
 }
@@ -170,7 +178,9 @@ find_refused_secret(const struct finder *f)
         finding_advise(
             finding_add(
                 f, address_of(f), "Secrets: %s keeps its former ones: %s", name_of(f), fault),
-            "Correct that file, and send SIGHUP to that agent.",
+            "Correct that file, and send SIGHUP to that agent (on Debian: `systemctl reload "
+            "hawser-agent`). Compare it with the same file on another member. Do not restart that "
+            "agent before that.",
             NULL);
     }
 }
@@ -192,7 +202,9 @@ find_rotation(const struct finder *f)
         finding_advise(
             finding_add(
                 f, address_of(f), "Secrets: %s accepts two generations of:%s", name_of(f), names),
-            "Finish the rotation; on a Swarm, repeat `deploy/hawser rotate NAME`.",
+            "Finish the rotation. On a Swarm, repeat `deploy/hawser rotate NAME` with that name. "
+            "Elsewhere, once all members and gateways use the new secret, remove its file that "
+            "ends in .other on each member, and send the agents SIGHUP.",
             NULL);
     }
 }
@@ -209,7 +221,11 @@ find_failing_hook(const struct finder *f)
                                       name_of(f),
                                       problem);
 
-        finding_advise(finding, "Repair it. The warning ends when it takes the next event.", NULL);
+        finding_advise(
+            finding,
+            "Repair your script in the directory HA_HOOKS, or the server at HA_WEBHOOK_URL, "
+            "whichever is named. The warning ends when it takes the next event.",
+            NULL);
     }
 }
 
@@ -229,8 +245,11 @@ find_failing_receivers(const struct finder *f)
                                           get_text(receiver, "name"),
                                           get_text(receiver, "problem"));
 
-            finding_advise(
-                finding, "Repair that receiver or its URL, and try it:", "hactl notify test");
+            finding_advise(finding,
+                           "Repair that receiver, or correct its URL in the file HA_NOTIFY_FILE "
+                           "(on a Swarm, in a new Docker secret that NOTIFY_SECRET in hawser.env "
+                           "names) and deploy. Then try it:",
+                           "hactl notify test");
             finding_set_item(finding, get_text(receiver, "name"));
         }
     }
@@ -250,8 +269,9 @@ find_lost_log_lines(const struct finder *f)
                         (unsigned long long)n);
 
         finding_advise(finding,
-                       "Repair Docker's logging driver or journald there, or their disk. "
-                       "The note stays until that agent restarts.",
+                       "Nothing if it happened once; the note stays until that agent restarts. "
+                       "Repair the logging there if the number grows: free a full disk (`df -h "
+                       "/var/log /var/lib/docker`), or start the server that Docker sends logs to.",
                        NULL);
     }
 }

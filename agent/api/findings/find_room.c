@@ -99,16 +99,17 @@ find_unknown_room(const struct finder *f)
             continue;
         }
         if (st->is_room_unknown || st->pg.room.stage == ROOM_UNWATCHED) {
-            finding_advise(finding_add(f,
-                                       m->address,
-                                       "No statement is held to the room of %s: %s",
-                                       m->name,
-                                       st->is_room_unknown
-                                           ? "its file system does not say how much is free"
-                                           : "ha_fence cannot watch this build of PostgreSQL"),
-                           "Look at that disk with `df`, and use a usual file system and "
-                           "PostgreSQL. To do without the reserve, set HA_STATEMENT_RESERVE=off.",
-                           NULL);
+            finding_advise(
+                finding_add(f,
+                            m->address,
+                            "No statement is held to the room of %s: %s",
+                            m->name,
+                            st->is_room_unknown ? "its file system does not say how much is free"
+                                                : "ha_fence cannot watch this build of PostgreSQL"),
+                "Keep the data on a local file system such as ext4 or XFS (`df -T`), and use the "
+                "PostgreSQL of Hawser's image or of Debian. Or watch the free space yourself, and "
+                "type `hactl settings set HA_STATEMENT_RESERVE=off`.",
+                NULL);
         }
     }
 }
@@ -127,16 +128,17 @@ find_step_down(const struct finder *f)
         f->picture->wall_ms > next->wall_ms + STEP_DOWN_SHOWN_MS) {
         return;
     }
-    finding_advise(finding_add(f,
-                               core->config.address,
-                               "%s has handed over, because %s; %s is the primary",
-                               core->config.name,
-                               core->sick.left_verdict == HEALTH_DISK_LOW
-                                   ? "its disk was nearly full"
-                                   : "its data were damaged",
-                               primary->name),
-                   "Look at the disk of that machine.",
-                   "hactl events");
+    finding_advise(
+        finding_add(f,
+                    core->config.address,
+                    "%s has handed over, because %s; %s is the primary",
+                    core->config.name,
+                    core->sick.left_verdict == HEALTH_DISK_LOW ? "its disk was nearly full"
+                                                               : "its data were damaged",
+                    primary->name),
+        "On the former primary's machine, enlarge a full disk (`df -h`), or replace one that has "
+        "errors (`dmesg`). Delete nothing in PGDATA by hand. To see what happened when:",
+        "hactl events");
 }
 
 void
@@ -165,13 +167,15 @@ find_ending_servers(const struct finder *f)
     EACH_MEMBER(m, f->picture)
     {
         if (m->is_fresh && m->status.pg.keeps_ending[0] != 0 && !m->status.pg.room.is_full) {
-            finding_advise(finding_add(f,
-                                       m->address,
-                                       "PostgreSQL on %s ends soon after each start: FATAL: %s",
-                                       m->name,
-                                       m->status.pg.keeps_ending),
-                           "Remove that cause; `hactl log --postgres` has the details.",
-                           NULL);
+            finding_advise(
+                finding_add(f,
+                            m->address,
+                            "PostgreSQL on %s ends soon after each start: FATAL: %s",
+                            m->name,
+                            m->status.pg.keeps_ending),
+                "Repair what that error names; `hactl log --postgres` has the details. If it is a "
+                "standby with damaged files, `hactl reinit NODE` copies the primary's data anew.",
+                NULL);
         }
     }
 }

@@ -23,13 +23,14 @@ find_sick_servers(const struct finder *f)
             const bool is_low = m->status.health == HEALTH_DISK_LOW;
 
             finding_set_title(finding, "Sick");
-            finding_advise(finding,
-                           is_low
-                               ? "Make room on that machine's disk, or enlarge it. Remove nothing "
-                                 "in PostgreSQL's directory."
-                               : "Look at that machine with `df` and `dmesg`. If the server hangs: "
-                                 "`hactl restart NODE`.",
-                           NULL);
+            finding_advise(
+                finding,
+                is_low ? "Make room on that machine's disk, or enlarge it. Remove nothing "
+                         "in PostgreSQL's directory."
+                       : "If the server hangs, type `hactl restart NODE`. Otherwise repair the "
+                         "data disk of that machine: enlarge it if it is full (`df -h`), mount it "
+                         "if it is gone, or replace it if `dmesg` shows errors.",
+                NULL);
             finding_blame(finding, is_low ? FINDING_CLUSTER : NULL);
         }
     }
@@ -50,8 +51,9 @@ find_stuck_processes(const struct finder *f)
             finding_set_title(finding, "Stuck");
             finding_advise(
                 finding,
-                "Its log line `stuck_process` names one. In state T, a signal has stopped it: "
-                "`kill -CONT PID`. Otherwise check the disks of that machine (`dmesg`).",
+                "In `hactl log`, the line `stuck_process` names one. If its state is T, type `kill "
+                "-CONT PID` in that member's container, or on Debian its machine. Otherwise look "
+                "for disk errors there (`dmesg`), and restart the machine if it lasts.",
                 NULL);
         }
         if (m->is_fresh && m->status.rule == RULE_KILL_HANGS) {

@@ -16,7 +16,9 @@ LOST = """\
 hawser: member lost (n1)
 CRITICAL: n1 does not answer, so the primary has moved to {new}
 At risk: writes, if another member is lost too
-What to do: Check that machine, its agent and its network.
+What to do: Check that machine: switch it on, or repair its network; it then rejoins by itself. \
+If it is up, read its agent's log: deploy/hawser logs for a stack, docker compose logs, or on \
+Debian journalctl -u hawser-agent.
 Since TIME UTC; member_lost; see docs/troubleshooting.md#a-member-does-not-answer
 
 Now: Writes work: {new} is the primary; gateways that lead to it: 1 of 2
