@@ -450,7 +450,8 @@ find_dropped_wal(const struct finder *f)
                                     RULE_NONE,
                                     "WAL was given up, so nothing after %s can be restored",
                                     until),
-                       "Repair the repository. A backup then begins by itself.",
+                       "Repair the backup storage that HA_BACKUP names: switch it on, mount it, or "
+                       "make room on it. A backup then begins by itself; `hactl backups` shows it.",
                        NULL);
     }
 }

@@ -57,7 +57,11 @@ warn_of_environment(const struct finder *f, const struct picture_member *m)
                          RULE_NONE,
                          "its environment (HA_*, members) differs from the declaration");
 
-        finding_advise(finding, "Nothing while an update runs; otherwise deploy again.", NULL);
+        finding_advise(finding,
+                       "Nothing while an update runs. Otherwise give all members the same "
+                       "hawser.env, and deploy again: `deploy/hawser deploy` for a stack, or "
+                       "`hawser-node restart` on each Debian machine.",
+                       NULL);
     }
 }
 
@@ -188,7 +192,11 @@ warn_of_uncopied_slots(const struct finder *f, const struct picture_member *m)
         "it has no usable copy of a slot yet, so the role does not return to it (rule %d)",
         RULE_SWITCHOVER_WAITS);
 
-    finding_advise(finding, "Keep the slot's consumer running; hactl plan names the slot.", NULL);
+    finding_advise(
+        finding,
+        "Keep the program that reads the replication slot running, such as a subscriber or "
+        "Debezium; the primary then moves back by itself. `hactl plan NODE` names the slot.",
+        NULL);
     put_text(finding, "see", MANUAL_LINK("the-role-does-not-return-to-the-declared-primary"));
 }
 

@@ -63,7 +63,11 @@ add_learner(const struct finder *f, const struct picture_member *m)
     } else {
         (void)snprintf(how, sizeof how, "; %s", m->status.why);
     }
-    add(f, m->address, "Keep its agent running.", "it gets a vote when it has caught up%s", how);
+    add(f,
+        m->address,
+        "Keep its agent running, and wait; `hactl status --watch` shows the progress.",
+        "it gets a vote when it has caught up%s",
+        how);
 }
 
 static void
@@ -76,7 +80,7 @@ add_outgoing(const struct finder *f, const struct member *m)
     if (awaited != NULL) {
         add(f,
             m->address,
-            "Keep it running.",
+            "Keep it running, and wait: it leaves by itself.",
             "it is no longer declared%s, and stays until %s has caught up",
             as,
             awaited);
@@ -141,7 +145,10 @@ find_broken_links(const struct finder *f)
                                                "it does not hear %s, although both run",
                                                s->members[from].address);
 
-                finding_advise(finding, "Check the network and the firewalls between them.", NULL);
+                finding_advise(finding,
+                               "Check the network and the firewalls: TCP port 7420 (HA_PEER_PORT) "
+                               "must be open between these two machines, in both directions.",
+                               NULL);
             }
         }
     }
@@ -171,9 +178,12 @@ find_expelled(const struct finder *f)
         if (s->expelled[i][0] != 0 && declaration_lists(&s->declaration, s->expelled[i])) {
             json_t *finding = finding_warn(f, s->expelled[i], RULE_NONE, "expelled");
 
-            finding_advise(finding,
-                           "Rotate all secrets; then `hactl readmit` it, or take it off the lists.",
-                           NULL);
+            finding_advise(
+                finding,
+                "Somebody has shut it out as untrusted. Reinstall that machine, and replace each "
+                "secret (on a Swarm: `deploy/hawser rotate NAME`; --help lists the names). Then "
+                "type `hactl readmit` with its address, or take it out of REPLICAS_IP and deploy.",
+                NULL);
         }
     }
 }
@@ -222,7 +232,8 @@ find_missing_members(const struct finder *f)
         if (picture_member_at(f->picture, address) == NULL && admission_wants(s, address)) {
             add(f,
                 address,
-                "Start its agent, and read that log.",
+                "Start its agent, and read its log: `deploy/hawser logs` for a stack, `docker "
+                "compose logs`, or on Debian `journalctl -u hawser-agent`.",
                 "it is declared, and has not joined");
         }
     }
@@ -272,7 +283,11 @@ find_doubles(const struct finder *f)
                                            "another agent, at %s, uses its NODE_IP and is refused",
                                            peer->other.source[0] != 0 ? peer->other.source : "?");
 
-            finding_advise(finding, "Correct the NODE_IP there.", NULL);
+            finding_advise(finding,
+                           "Correct the NODE_IP of the refused agent to its own machine's address, "
+                           "in its hawser.env or compose.yml, and restart it. If that machine is a "
+                           "clone that you do not need, switch it off.",
+                           NULL);
         }
     }
 }
@@ -298,15 +313,19 @@ warn_of_lost_state(const struct finder *f, const struct picture_member *m)
     const struct picture *p = f->picture;
     const struct state *s = &p->core->state;
     char to_do[WORDS_MAX] =
-        "Start the other members. Only if a majority is lost for good, use `hactl recover`.";
+        "Start the other members. Only if a majority is lost for good, use `hactl recover`, which "
+        "gives up commits that only the lost members have.";
 
     if (state_count_voters(s) <= 2) {
-        (void)snprintf(to_do,
-                       sizeof to_do,
-                       m->id == s->holder ? "Type: hactl failover %s --force --dead %s"
-                                          : "Type: hactl recover %s --dead %s",
-                       p->self->address,
-                       m->address);
+        (void)snprintf(
+            to_do,
+            sizeof to_do,
+            m->id == s->holder
+                ? "This can lose commits that only that member has. Type: hactl failover %s "
+                  "--force --dead %s"
+                : "This goes on without that member's data. Type: hactl recover %s --dead %s",
+            p->self->address,
+            m->address);
     }
     json_t *finding =
         finding_warn(f,

@@ -126,10 +126,14 @@ static void
 advise_on_slot(struct draft *w, const char *name, bool is_active)
 {
     if (is_active) {
-        say(w->to_do, "Its consumer is connected, and does not keep up: repair or stop it.");
+        say(w->to_do,
+            "Its consumer, the program that reads the slot, is connected and does not keep up: "
+            "read that program's log and restart it, or pause large imports.");
         return;
     }
-    say(w->to_do, "Start its consumer. If nobody needs the slot's changes any more, drop it:");
+    say(w->to_do,
+        "Start its consumer, the program that reads the slot, such as a subscriber or Debezium. If "
+        "nobody needs the slot's changes any more, drop it:");
     say(w->command, "hactl query -c \"SELECT pg_catalog.pg_drop_replication_slot('%s')\"", name);
 }
 
@@ -137,7 +141,7 @@ static void
 name_prepared(struct draft *w, const struct outlook_holder *h)
 {
     say(w->what, "the prepared transaction %" PRIu64, h->xid);
-    say(w->to_do, "Let its transaction manager finish it. ");
+    say(w->to_do, "Let the application that prepared it finish it. ");
     if (h->name[0] != 0 && h->database[0] != 0) {
         say(w->to_do, "If you know that it was committed nowhere else, undo it:");
         say(w->command, "hactl query -d %s -c \"ROLLBACK PREPARED '%s'\"", h->database, h->name);
@@ -329,9 +333,11 @@ find_failing_repository(const struct finder *f)
 
     put_u64(finding_facts(finding), "full_in_s", left_s);
     finding_advise(finding,
-                   "Repair the repository; the archive then catches up by itself. If it is full, "
+                   "Repair the backup storage that HA_BACKUP names: switch it on, mount it, or "
+                   "correct its permissions; the archive then catches up by itself. If it is full, "
                    "enlarge it, or lower HA_BACKUP_KEEP and type `hactl backup`. If the disks will "
-                   "not last, `hactl backups drop-wal --force` gives up the WAL that waits.",
+                   "not last, `hactl backups drop-wal --force` gives up the WAL that waits, and "
+                   "with it any restore to a time between the failure and the next backup.",
                    NULL);
 }
 
@@ -352,8 +358,9 @@ find_unarchived_wal(const struct finder *f)
         time_of(server->unarchived_s).text);
     say_time_left(w, server->is_outdated ? 0 : server->archive_left_s);
     say(w->to_do,
-        "Repair the archive, which then catches up by itself. Delete nothing in pg_wal. "
-        "To see its last success and failure:");
+        "Check that the backup storage (HA_BACKUP, or your archive_command's) is on and has room; "
+        "`hactl log --postgres` has any error. The archive then catches up by itself. Delete "
+        "nothing in pg_wal. To see its last success and failure:");
     say(w->command, "hactl query -c \"TABLE pg_catalog.pg_stat_archiver\"");
     finish_of_server(f, w, NULL);
 }

@@ -291,10 +291,12 @@ find_foreign_data(const struct finder *f)
             json_t *finding =
                 finding_warn(f, m->address, RULE_NONE, "its data belong to another cluster");
 
-            finding_advise(finding,
-                           "If its agent ends for that, move its PGDATA away and start it, or "
-                           "correct the member list. Otherwise see `hactl explain NODE`.",
-                           NULL);
+            finding_advise(
+                finding,
+                "That machine has another database's volume: mount the right one. Or stop its "
+                "agent, move its PGDATA away (keep it), and start the agent, which then copies "
+                "this cluster's data. If `hactl explain NODE` says that it copies already, wait.",
+                NULL);
         }
     }
 }
@@ -313,8 +315,10 @@ find_late_renewal(const struct finder *f)
             core->short_lease.late_ms,
             core->config.short_lease_ms);
 
-        finding_advise(
-            finding, "Nothing, if this is rare. If it lasts, raise HA_SHORT_LEASE_MS.", NULL);
+        finding_advise(finding,
+                       "Nothing, if this is rare. If it lasts, raise HA_SHORT_LEASE_MS to four "
+                       "times what the renewal took: `hactl settings set HA_SHORT_LEASE_MS=N`.",
+                       NULL);
     }
 }
 
@@ -333,7 +337,9 @@ find_many_failovers(const struct finder *f)
                          SHORT_LEASE_CALM_MINUTES);
 
         finding_advise(finding,
-                       "Look at the network between the machines; `hactl history` has the times.",
+                       "`hactl history` has the times: look for lost packets between the machines "
+                       "(`ping`), or for paused virtual machines. To sit out short gaps, at the "
+                       "price of slower failovers, type `hactl settings set HA_SHORT_LEASE_MS=0`.",
                        NULL);
     }
 }
