@@ -23,13 +23,14 @@ find_sick_servers(const struct finder *f)
             const bool is_low = m->status.health == HEALTH_DISK_LOW;
 
             finding_set_title(finding, "Sick");
-            finding_advise(finding,
-                           is_low
-                               ? "Make room on that machine's disk, or enlarge it. Remove nothing "
-                                 "in PostgreSQL's directory."
-                               : "Look at that machine with `df` and `dmesg`. If the server hangs: "
-                                 "`hactl restart NODE`.",
-                           NULL);
+            finding_advise(
+                finding,
+                is_low ? "Make room on that machine's disk, or enlarge it. Remove nothing "
+                         "in PostgreSQL's directory."
+                       : "If the server hangs, type `hactl restart NODE`. Otherwise repair the "
+                         "data disk of that machine: enlarge it if it is full (`df -h`), mount it "
+                         "if it is gone, or replace it if `dmesg` shows errors.",
+                NULL);
             finding_blame(finding, is_low ? FINDING_CLUSTER : NULL);
         }
     }
@@ -50,8 +51,9 @@ find_stuck_processes(const struct finder *f)
             finding_set_title(finding, "Stuck");
             finding_advise(
                 finding,
-                "Its log line `stuck_process` names one. In state T, a signal has stopped it: "
-                "`kill -CONT PID`. Otherwise check the disks of that machine (`dmesg`).",
+                "In `hactl log`, the line `stuck_process` names one. If its state is T, type `kill "
+                "-CONT PID` in that member's container, or on Debian its machine. Otherwise look "
+                "for disk errors there (`dmesg`), and restart the machine if it lasts.",
                 NULL);
         }
         if (m->is_fresh && m->status.rule == RULE_KILL_HANGS) {
@@ -289,10 +291,12 @@ find_foreign_data(const struct finder *f)
             json_t *finding =
                 finding_warn(f, m->address, RULE_NONE, "its data belong to another cluster");
 
-            finding_advise(finding,
-                           "If its agent ends for that, move its PGDATA away and start it, or "
-                           "correct the member list. Otherwise see `hactl explain NODE`.",
-                           NULL);
+            finding_advise(
+                finding,
+                "That machine has another database's volume: mount the right one. Or stop its "
+                "agent, move its PGDATA away (keep it), and start the agent, which then copies "
+                "this cluster's data. If `hactl explain NODE` says that it copies already, wait.",
+                NULL);
         }
     }
 }
@@ -311,8 +315,10 @@ find_late_renewal(const struct finder *f)
             core->short_lease.late_ms,
             core->config.short_lease_ms);
 
-        finding_advise(
-            finding, "Nothing, if this is rare. If it lasts, raise HA_SHORT_LEASE_MS.", NULL);
+        finding_advise(finding,
+                       "Nothing, if this is rare. If it lasts, raise HA_SHORT_LEASE_MS to four "
+                       "times what the renewal took: `hactl settings set HA_SHORT_LEASE_MS=N`.",
+                       NULL);
     }
 }
 
@@ -331,7 +337,9 @@ find_many_failovers(const struct finder *f)
                          SHORT_LEASE_CALM_MINUTES);
 
         finding_advise(finding,
-                       "Look at the network between the machines; `hactl history` has the times.",
+                       "`hactl history` has the times: look for lost packets between the machines "
+                       "(`ping`), or for paused virtual machines. To sit out short gaps, at the "
+                       "price of slower failovers, type `hactl settings set HA_SHORT_LEASE_MS=0`.",
                        NULL);
     }
 }
