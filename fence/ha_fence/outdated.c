@@ -56,14 +56,18 @@ has_password(const char *role)
 }
 
 /* Beside a broken file of settings, a reload takes pg_hba.conf and leaves PgReloadTime alone. */
-static bool
-may_have_reloaded(void)
+int64_t
+fence_rules_changed_at(void)
 {
     struct stat rules;
 
-    return PgReloadTime != loaded_at_login || stat(HbaFileName, &rules) != 0 ||
-           time_t_to_timestamptz(rules.st_mtim.tv_sec) + rules.st_mtim.tv_nsec / 1000 >
-               PgReloadTime;
+    if (stat(HbaFileName, &rules) != 0) {
+        return GetCurrentTimestamp();
+    }
+    const TimestampTz written_at =
+        time_t_to_timestamptz(rules.st_mtim.tv_sec) + rules.st_mtim.tv_nsec / 1000;
+
+    return Max(written_at, PgReloadTime);
 }
 
 static const char *
@@ -78,8 +82,8 @@ show_outdated(void)
     }
 #endif
     AcceptInvalidationMessages(); /* a standby may have waited for replay in this statement */
-    const bool is_current =
-        has_password(MyProcPort->user_name) && !has_catalog_changed && !may_have_reloaded();
+    const bool is_current = has_password(MyProcPort->user_name) && !has_catalog_changed &&
+                            fence_rules_changed_at() == loaded_at_login;
 
     return is_current ? "off" : "on";
 }

@@ -210,6 +210,22 @@ def every_lock_holds_at_every_port_without_tls(run, lab):
 
 
 @sharing
+def a_new_rule_holds_at_every_port_beside_a_broken_file_of_settings(_run, lab):
+    create_roles(lab, "late")
+    side_by_side(wait_in, [(port, "late") for port in lab.ports])
+    for node in lab.nodes:
+        node.exec("sh", "-c", 'echo "= =" >>"$0"', f"{node.pgdata}/postgresql.auto.conf")
+    try:
+        load_rules(lab, "host all late all reject")
+        for port in lab.ports:
+            wait_for(f"a refusal at {port}", lambda port=port: not gets_in(port, "late"), 10, 0.3)
+    finally:
+        for node in lab.nodes:
+            node.exec("sed", "-i", "/^= =$/d", f"{node.pgdata}/postgresql.auto.conf")
+            node.sql("SELECT pg_reload_conf()")
+
+
+@sharing
 def an_owner_drops_a_database_by_force_while_the_agent_visits_it(_run, lab):
     """post_auth_delay keeps the agent's session in the new database until the statement waits."""
     primary = lab.nodes[0]
