@@ -165,7 +165,7 @@ def follow_swarm(lab, reader):
 
 @only_full
 def a_swarm_from_the_release_files_fails_over(run):
-    """Steps 1 to 9 of the page, on three engines that have no image and reach no registry."""
+    """An installation by hand, on three engines that have no image and reach no registry."""
     on_engines(run, 3, follow_swarm)
 
 

@@ -12,7 +12,7 @@ import lab as labs
 import sshd
 
 DEPLOYING = "docs/install/swarm.md"
-BY_HAND = "docs/install/swarm-by-hand.md"
+STACK = "docs/install/swarm-by-hand.md"
 BACKUPS = "docs/guide/backup-and-recovery.md"
 ROUTINE = "docs/guide/maintenance.md"
 PROBLEMS = "docs/guide/problems.md"
@@ -29,9 +29,36 @@ MAY_FAIL = {"deploy/hawser status": (1, 5), "hactl promote-cluster": (4,),
 
 def blocks(heading, document=DEPLOYING):
     """(language, text) of each fenced block below the heading that begins so."""
+    if isinstance(document, dict):
+        return list(document[heading])
     level, section = re.split(rf"\n(###?) {re.escape(heading)}", read(f"{ROOT}/{document}"))[1:3]
     section = re.split(rf"\n(?:##|{level}) ", section)[0]
     return re.findall(r"^```(\w*)\n(.*?)^```$", section, re.M | re.S)
+
+
+# The installation without `init`, as the manual of 0.4.0 numbered its steps. The manual no longer
+# teaches it, but stacks and scripts that were made this way must keep working.
+BY_HAND = {
+    "3.": [("ini", "PRIMARY_IP=192.0.2.11\nREPLICAS_IP=192.0.2.12,192.0.2.13\n"),
+           ("", "deploy/hawser distribute\n")],
+    "4.": [("", "docker secret create hawser_superadmin_pass password.txt\nrm password.txt\n"),
+           ("", "deploy/hawser secrets\n")],
+    "5.": [("", "deploy/hawser deploy --wait\ndeploy/hawser status\n")],
+    "6.": blocks("The superuser", STACK),
+    "7.": [("", "psql -h 192.0.2.11 -p 9999 -U postgres "
+                "-c \"CREATE ROLE myapp LOGIN PASSWORD 'choose-your-own'\"\n"
+                "psql -h 192.0.2.11 -p 9999 -U postgres -c 'CREATE DATABASE myapp OWNER myapp'\n"),
+           ("", "PGPASSWORD=choose-your-own psql -h 192.0.2.11 -p 9999 -U myapp "
+                "-c \"CREATE TABLE notes AS SELECT 'hello' AS note\"\n")],
+    "8.": [("", "deploy/hawser declare 192.0.2.12\ndeploy/hawser status\n"),
+           ("ini", "PRIMARY_IP=192.0.2.12\nREPLICAS_IP=192.0.2.11,192.0.2.13\n"),
+           ("", "deploy/hawser deploy --wait\n")],
+    "9.": [("", "deploy/hawser status\n"),
+           ("ini", "PRIMARY_IP=192.0.2.11\nREPLICAS_IP=192.0.2.12,192.0.2.13\n"),
+           ("", "deploy/hawser deploy\n"),
+           ("", "PGPASSWORD=choose-your-own psql -h 192.0.2.11 -p 9999 -U myapp "
+                "-c 'TABLE notes'\n")],
+}
 
 
 def mesh(lab, first):

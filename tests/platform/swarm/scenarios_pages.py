@@ -25,7 +25,7 @@ def the_firewall_of_the_page_keeps_strangers_out(stack, _note, _is_full):
             check(reaches(member.exec, port), f"port {port} is closed to a member")
     stack.client("ip", "addr", "add", f"{STRANGER}/24", "dev", "br0")
     check_ports(True)
-    stack.reader.open("Firewall", pages.BY_HAND)
+    stack.reader.open("Firewall", pages.STACK)
     rules = stack.reader.next_block("")
     node.exec("sh", "-ec", rules)
     check_ports(False)

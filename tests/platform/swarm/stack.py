@@ -393,7 +393,7 @@ def image_size(host, image):
 def build_images(builder, args=()):
     builder.base_image(dict(a.split("=") for a in args).get("DEBIAN", "trixie"))
     # PgBouncer's is loaded later; its packages are installed while the programs compile.
-    lines = pages.blocks("Images from a clone", pages.BY_HAND)[0][1].splitlines()
+    lines = pages.blocks("Images from a clone", pages.STACK)[0][1].splitlines()
     builds = [pages.build(builder, line, args) for line in lines]
     for b in builds:
         builder.wait_build(b)
