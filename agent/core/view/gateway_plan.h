@@ -3,7 +3,7 @@
  *
  * The one judge of this: the core asks it for every gateway, and hapool for the Pgpool beside it.
  *
- * The order is measured (docs/guide/connections.md). "promote" makes no search: it works whatever
+ * The order follows from how Pgpool was seen to act. "promote" makes no search: it works whatever
  * state the other nodes are in, and takes them all as down; so it comes first, then the
  * standbys one by one. "attach" and "detach of the primary" search through all attached
  * nodes, and Pgpool 4.3 hangs there on one whose packets are dropped: so whatever is suspect is
