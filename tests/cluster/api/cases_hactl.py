@@ -22,6 +22,37 @@ VARYING = ((r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d", "TIME"), (r"\b[0-9A-F]+/[0-9A-F]{
            (r"\d+\.\d\d s", "N s"), (r"\(\d{15,}\)", "(SYSID)"), (r" [-+]{3,}$|^[-+]{9,}$", ""),
            (r"(?<=hactl )[\d.]+$|(?<=agent )[\d.]+", "VERSION"), (r"[ \t]+", " "),
            (r"(?<=[ |])\d+(?=[ ,}]|$)", "N"))
+# The migration guide says that patronictl's verbs and options stay the same.
+UNCHANGED = (
+    "-c /etc/patroni.yml list",
+    "list billing -e -t",
+    "list -f json",
+    "list -f yaml",
+    "list -f tsv",
+    "list -w 1",
+    "topology",
+    "dsn -r primary",
+    "query -r replica -c 'SELECT pg_is_in_recovery()'",
+    "version billing",
+    "edit-config -p work_mem=8MB --force",
+    "show-config",
+    "edit-config -p work_mem=null --force -q",
+    "reload billing --force",
+    "restart billing --pending --role replica --force",
+    "reinit billing n3 --force --wait",
+    "restart billing n2 --force",
+    "restart billing n2 --scheduled 2099-01-01T03:00Z --force",
+    "switchover --candidate n2 --scheduled 2099-01-01T03:00Z --force",
+    "list",
+    "flush billing switchover",
+    "flush billing restart --force",
+    "pause --wait",
+    "resume --wait",
+    "switchover billing --leader n1 --candidate n2 --force",
+    "failover billing --candidate n1 --force",
+    "history",
+    "history -f tsv",
+)
 
 
 def read(path):
@@ -30,9 +61,11 @@ def read(path):
 
 
 def documented():
-    """The first two cells of each row of the table in docs/install/migrating.md."""
+    """(line, what to use instead): those that work, then those that the guide calls refused."""
     page = read("docs/install/migrating.md")
-    return re.findall(r"^\| `patronictl ([^`]*)` \| (.*?) \|", page, re.M)
+    refused = re.findall(r"^\| `patronictl ([^`]*)` \| (.*?) \|", page, re.M)
+    check(refused, "the guide has lost its table of refused commands")
+    return [(line, "the same") for line in UNCHANGED] + refused
 
 
 @contextlib.contextmanager
@@ -117,7 +150,7 @@ def the_command_lines_of_the_migration_guide_work_as_they_stand(run):
             labs.wait_for("the setting", lambda: n2.sql("SHOW work_mem") == "8MB")
         if not set(words) & {*ONLY_READ, "pause", "flush", "--scheduled"}:
             clusters.wait_settled(lab)
-    check(lab.primary() is n1 and len(documented()) >= 20, "the table ends where it began")
+    check(lab.primary() is n1, "the commands end where they began")
     for node in lab.nodes:
         wait_metrics(node, pending_restart=0)
     text = "".join(transcript)
