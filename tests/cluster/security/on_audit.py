@@ -150,6 +150,7 @@ def reinits_fences_and_forced_acts_are_on_record(run):
     does(n1, "recover", n1.ip, "--dead", n2.ip)
     wait_record(n1, who="breakglass", what=f'recover {{"dead":["{n2.ip}"]', outcome="200")
     wait_record(n1, kind="forced")
+    n2.power_on()  # without an agent; hactl() would take a silent machine for a slow one
     done = hactl(lab, both, "audit", secrets=["observer"])
     check(done.returncode == 1 and n2.ip in done.stderr, f"n2 is not missed: {done.stderr}")
     check("POST /hawser/recover" in does(n1, "audit", "n1"), done.stdout)

@@ -55,8 +55,8 @@ def one_address_gives_a_gateway_no_other_primary(run):
     lab.start()
     labs.wait_for("two clusters", lambda: n2.is_streaming() and outsider.is_streaming(), 120, 0.2)
 
-    def attack(what, *texts):
-        restart(gateway)
+    def attack(what, *texts, cluster_id=None):
+        restart(gateway, HA_CLUSTER_ID=cluster_id)
         said = line_with(gateway, *texts)
         server = labs.wait_for("the gateway", lambda: gateway.sql(SERVER, check=False))
         run.repelled(what, server == n1.ip and outsider.ip not in gateway.log_text(), said)
@@ -65,7 +65,12 @@ def one_address_gives_a_gateway_no_other_primary(run):
     outsider.stop_agent()
     outsider.start(PRIMARY_IP=outsider.ip, REPLICAS_IP=n3.ip)
     labs.wait_for("a higher reign", lambda: n3.status()["leader"] == outsider.ip, 120, 0.2)
-    attack("a taken member names a new server as the primary of a higher reign", "start:")
+    restart(gateway)
+    said = line_with(gateway, f"cluster: {n3.ip} is refused")
+    run.repelled("a new gateway is offered a second cluster",
+                 gateway.sql(SERVER, check=False) != outsider.ip, said)
+    attack("a taken member names a new server as the primary of a higher reign", "start:",
+           cluster_id=n1.status()["cluster_id"])
     outsider.power_off()
 
     shutil.rmtree(f"{n3.dir}/data")

@@ -189,6 +189,7 @@ def a_taken_member_is_bounded_and_expelled(run):
                    env={**os.environ, **lab.secrets_env("breakglass")})
     run.repelled("it readmits itself", "is expelled" in done.stderr, done.stderr)
     n2.power_off()
+    n2.power_on()  # without an agent; the attacker needs the machine's network
     labs.wait_for("hactl status to tell", lambda: "expelled" in lab.hactl("status").stdout)
     a.is_shut_out("an expelled member with its key", n1)
     a.is_shut_out("an expelled member as if it had lost its disk", n1, key="new", member="next")
