@@ -5,6 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from harness import check, only_full
 import pages
+import sshd
 import stack as stacks
 from scenarios_years import edit, says, start_over, update
 from shared import load_images, wait_gateways
@@ -36,8 +37,11 @@ def a_dead_primary_is_replaced_by_a_machine_with_another_address(stack, _note, _
     join = remove_from_swarm(stack, dead)
     new = stack.lab.add_node()
     try:
-        load_images(stack, new)
         reader.shell(join, new)
+        labs.wait_for(f"{new.name} to join", lambda: f"{new.name} Ready" in stack.ask_swarm(
+            "node", "ls", "--format", "{{.Hostname}} {{.Status}}"), 180, 1)
+        sshd.start(stack.lab, new)
+        reader.shell("deploy/hawser distribute")
         stack.members.append(new)
         stack.primary = successor
         edit(stack)

@@ -50,8 +50,13 @@ def wait_gateways(stack, primary):
 
 
 def load_images(stack, node):
-    """What a registry would give to a node that is new."""
+    """What a registry would give to a node that is new, with the tags that `distribute` made."""
     stack.lab.load_saved(node)
+    for image in stacks.IMAGES:
+        for tag in stack.manager().docker("image", "inspect", "--format",
+                                          "{{range .RepoTags}}{{.}} {{end}}", image).stdout.split():
+            if tag.startswith(f"{image}-"):
+                node.docker("tag", image, tag)
     node.docker("tag", stacks.IMAGES[0], NEXT)
 
 
