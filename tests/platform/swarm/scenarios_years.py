@@ -120,7 +120,8 @@ def a_dropped_table_comes_back_in_a_new_stack(stack, note, _is_full):
     wait_gateways(stack, primary)
     check(stack.gateway(primary)("SELECT sum(n) FROM orders") == "3", "the table is not as it was")
     wait_backup(stack)
-    primary = update(stack)  # without the variables of the restore
+    # The end of the restore's variables restarts no task, so another change has to.
+    primary = update(stack, HA_HOOK_TIMEOUT_MS="9000")
     check(stack.sql(primary.ip, "SELECT sum(n) FROM orders") == "3", "a deployment lost the data")
 
 
