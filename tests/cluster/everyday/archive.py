@@ -129,7 +129,8 @@ def archive_with_a_hole(case):
     case.hactl("restart", n.ip)
     labs.wait_for("it to be said after a restart too", lambda: re.search(
         r"^hawser_rule\S* 690$", n.http("/metrics")[1], re.M), 30)
-    frame.type_in_container(n, *frame.printed_for(690))
+    _with_ha_backup, with_own_archive = frame.printed_for(690)
+    frame.type_in_container(n, with_own_archive)
     case.says_no_more(said)
     yield
     case.reset("archive_command")
