@@ -239,11 +239,16 @@ def disk_low_under_declared_is_an_alarm(run):
     wait_settled(lab)
     wait_ballast(n1)  # or it takes the room that was measured as free
     fill(n1, 40)
-    labs.wait_for("the alarm", lambda: "Sick: n1: disk low" in lab.hactl("status").stdout, 15)
+    wait_said(lab, "status", "Tables take no more rows, because the disk of n1")
+
+    def with_consequences():
+        return lab.hactl("status", "--verbose").stdout
+    labs.wait_for("the alarm", lambda: "Sick: n1: disk low" in with_consequences(), 15,
+                  saw=with_consequences)
     check("SICK" in explain(lab, n1), "hactl explain does not tell")
     check(lab.wait_primary() is n1, "the role moved")
     n1.exec("rm", "-f", f"{n1.dir}/data/foreign")
-    labs.wait_for("the alarm to end", lambda: "Sick:" not in lab.hactl("status").stdout, 15)
+    labs.wait_for("the alarm to end", lambda: "Sick:" not in with_consequences(), 15)
 
 
 @only_full
