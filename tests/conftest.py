@@ -43,7 +43,7 @@ def pytest_configure(config):
     config.pluginmanager.register(queueing)
     if not hasattr(config, "workerinput") and not config.option.collectonly:
         config.pluginmanager.register(summary.Summary(config))
-    if config.option.full:
+    if config.option.full or config.option.named:
         config.option.timeout = 0  # some of these take hours
 
 
