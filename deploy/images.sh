@@ -48,7 +48,7 @@ try_ssh() {
     if [ "$status" -eq 255 ] || ! type ssh >/dev/null 2>&1; then
         echo -n "SSH does not reach $1 ($said). Start its sshd, and type:" \
             "ssh-copy-id ${option[ssh_user]:+${option[ssh_user]}@}$2; --ssh-user names another user. Or copy the" \
-            "files there yourself, the images for docker load"
+            "files there yourself, the images for docker load, and give them the tags that they have here"
     elif [ "$status" -ne 0 ]; then
         echo -n "the user of SSH cannot use Docker on $1 ($said); add it to the group docker, or give --ssh-user root"
     fi

@@ -193,12 +193,12 @@ class Engine:
     def add_container(self, env=(), stack="hawser"):
         """A database on this node, of the image that the service has now."""
         service = self.services(stack).get("database")
-        image = self.find("images", container_spec(service)["Image"] if service else
-                          "hawser-database")
+        name = container_spec(service)["Image"] if service else "hawser-database"
+        image = self.find("images", name)
         labels = {NAMESPACE: stack, **image["Config"]["Labels"]}
         self.state["containers"] = [{"Id": "c1", "Name": f"/{stack}_database.1", "Labels": labels,
                                      "Image": image["Id"],
-                                     "Config": {"Env": list(env), "Labels": labels}}]
+                                     "Config": {"Env": list(env), "Labels": labels, "Image": name}}]
 
     def add(self, kind, spec):
         if any(name_of(thing) == spec["Name"] for thing in self.state[kind]):

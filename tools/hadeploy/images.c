@@ -153,11 +153,14 @@ image_is_pinned_here(const struct image *image)
     return false;
 }
 
-/* Without a recorded content, only this node's container and the age of the tasks tell. */
+/* Without a recorded content, only this node's container and the age of the tasks tell. During an
+ * update, some of those still have the service's former image, and tell nothing. */
 static bool
 has_moved(const struct deployment *d, const struct image *image)
 {
     const json_t *container = container_of(d, image->kind);
+    const json_t *service = service_of(d, image->kind);
+    const char *wanted = picture_text(service, "Spec.TaskTemplate.ContainerSpec.Image");
     bool is_newer = false;
 
     if (*image->had.content != '\0') {
@@ -165,13 +168,13 @@ has_moved(const struct deployment *d, const struct image *image)
     }
     EACH(task, d->swarm.tasks)
     {
-        is_newer |=
-            same(picture_text(task, "ServiceID"), picture_text(service_of(d, image->kind), "ID")) &&
-            same(picture_text(task, "DesiredState"), "running") &&
-            seconds_of(picture_text(task, "CreatedAt")) < seconds_of(image->built);
+        is_newer |= same(picture_text(task, "ServiceID"), picture_text(service, "ID")) &&
+                    same(picture_text(task, "Spec.ContainerSpec.Image"), wanted) &&
+                    same(picture_text(task, "DesiredState"), "running") &&
+                    seconds_of(picture_text(task, "CreatedAt")) < seconds_of(image->built);
     }
     return is_newer || is_set("updates") ||
-           (container != NULL &&
+           (container != NULL && same(picture_text(container, "Config.Image"), wanted) &&
             !same(picture_text(container, "Image"), picture_text(image->local, "Id")));
 }
 

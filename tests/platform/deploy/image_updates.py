@@ -70,6 +70,18 @@ def a_node_without_the_new_content_stops_an_update_and_no_emergency():
         yield from says(swarm.hawser("check"), "keeps what it has", "no task restarts")
 
 
+def a_deployment_of_each_nodes_own_build_is_repeated_before_its_tasks_are_replaced():
+    with deployed() as swarm:
+        swarm.add_container()
+        former_tasks = copy.deepcopy(swarm.state["tasks"])
+        swarm.add_image("mine", 20)
+        lacks(swarm, "node2", "sha256")
+        yield from says(swarm.hawser("deploy", HAWSER_DATABASE_IMAGE="mine"), "another image")
+        swarm.state["tasks"] = former_tasks
+        swarm.hawser("deploy", HAWSER_DATABASE_IMAGE="mine")
+        check(swarm.task()["Image"] == "mine:latest", swarm.task())
+
+
 def a_manager_that_has_lost_an_image_or_missed_an_update_changes_none():
     with deployed() as swarm:
         old, new = runs(swarm), swarm.add_image("hawser-database", 2)
@@ -250,6 +262,7 @@ def init_keeps_a_week_unless_the_owner_has_a_retention():
 CHECKS = (init_keeps_a_week_unless_the_owner_has_a_retention,
           a_moved_tag_is_rolled_out_and_the_printed_command_goes_back,
           a_node_without_the_new_content_stops_an_update_and_no_emergency,
+          a_deployment_of_each_nodes_own_build_is_repeated_before_its_tasks_are_replaced,
           a_manager_that_has_lost_an_image_or_missed_an_update_changes_none,
           a_node_that_could_not_take_a_gateway_is_named,
           an_update_takes_the_variables_and_their_files_from_the_swarm,
