@@ -204,7 +204,7 @@ def pgbouncer_takes_settings_and_refuses_wrong_ones_by_name(_run, lab):
             ("PGBOUNCER_PORT", "0", "allowed"), ("PGBOUNCER_READ_PORT", PORT, "the same"),
             ("PGBOUNCER_SESSION_PORT", READ_PORT, "PGBOUNCER_READ_PORT is the same"),
             ("PGBOUNCER_PEERS", "a,b:6432", "b:6432; allowed"), ("PGBOUNCER_PEERS", "a'b", "a'b"),
-            ("HA_WAIT_MS", "5s", "allowed"), ("HA_CLIENT_TLS", "yes", "required"),
+            ("HA_WAIT_MS", "soon", "allowed"), ("HA_CLIENT_TLS", "yes", "required"),
             ("HA_GATEWAY", "pgcat", "pgbouncer"), ("HAPOOL_PGBOUNCER", "/bin/true", "not run"),
             ("HA_POOLER_SECRET_FILE", "", "not set"), ("HA_TLS_CA_FILE", "/nowhere", "")):
         done = b.hapool("--check", **{name: value})

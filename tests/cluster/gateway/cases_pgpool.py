@@ -719,7 +719,7 @@ def a_wrong_environment_is_refused_by_name(run):
                         ("PGPOOL_NUM_INIT_CHILDREN", "many"), ("HAPOOL_PGPOOL", "/bin/false"),
                         ("PCP_PASSWORD", "hUsH"), ("HA_POOLER_SECRET", "hUsH"),
                         ("HA_POOLER_SECRET_FILE", ""), ("PCP_PASSWORD_FILE", ""),
-                        ("PGPOOL_LOAD_BALANCE", "no"), ("PGPOOL_DRAIN_MS", "5s"),
+                        ("PGPOOL_LOAD_BALANCE", "no"), ("PGPOOL_DRAIN_MS", "soon"),
                         ("PGPOOL_PORT", "9898"), ("PGPOOL_HBA", "host all all all password"),
                         *[("PGPOOL_CONF", text) for text in WRONG_SETTINGS]):
         done = labs.run("env", "-i", *[f"{k}={v}" for k, v in {**good, name: value}.items()],
