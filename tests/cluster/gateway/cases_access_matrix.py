@@ -35,6 +35,7 @@ LOCKS = {
     "rule": "host all {0} all reject",
     "method": "host all {0} all ident",
     "hostssl": "hostssl all {0} all scram-sha-256\nhost all {0} all reject",
+    "hostnossl": "hostnossl all {0} all ident",
 }
 RULES = ["host all +banned all reject", "host locked all all reject"]
 
@@ -55,7 +56,7 @@ class Row(NamedTuple):
 
 def rows_of(tls):
     return [Row(lock, is_warm, tls) for lock in LOCKS for is_warm in (True, False)
-            if not (tls and lock == "hostssl")]
+            if not (tls and lock in ("hostssl", "hostnossl"))]
 
 
 def log_in(port, role, database="shop", tls=True, password=PASSWORD, **more):
