@@ -411,6 +411,19 @@ def a_malformed_or_repeated_answer_opens_no_pooled_connection(_run, lab):
 
 
 @sharing
+def an_answer_that_would_overrun_pgpools_buffer_does_not_reach_it(_run, lab):
+    login = create_application(lab, "lengthy")
+    copies = {"PGPOOL_USERS_FILE": users_file(lab, "lengthy", "lengthy:one\n")}
+    for interpreting in {}, {"PGPOOL_CONF": "log_statement=on"}:
+        g = gateway(lab, **copies, **interpreting)
+        for moment, tls in (1, False), (2, True):
+            check(verdict(at(g), login, tls).pid, "the control is refused")
+            got = verdict(at(g), login, tls, lambda n, m, moment=moment: message(
+                "p", m[5:].ljust(1024, b"A")) if n == moment else m)
+            check(got.state == "54000", f"{interpreting} at {moment}: {got}")
+
+
+@sharing
 def a_proof_may_come_late_or_together_with_a_statement(_run, lab):
     g, login = gateway(lab), create_application(lab, "hasty")
     early = message("Q", b"SELECT '1 early'\0")
