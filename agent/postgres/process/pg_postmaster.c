@@ -157,10 +157,15 @@ pg_postmaster_is_real(const struct postgres *pg)
     return pg->postmaster.child != NULL;
 }
 
+/* A postmaster acts on a pending signal before it accepts the next client. The guardian might pass
+ * the signal on only after the gateways have let their clients go. */
 void
 pg_postmaster_reload(struct postgres *pg)
 {
-    if (pg->postmaster.child != NULL) {
-        pg_child_signal(pg->postmaster.child, SIGHUP);
+    struct pg_child *child = pg->postmaster.child;
+
+    if (child != NULL &&
+        (pg->config.guardian[0] == '\0' || !pg_proc_reload_postmaster(pg_child_pid(child)))) {
+        pg_child_signal(child, SIGHUP);
     }
 }

@@ -230,3 +230,15 @@ pg_proc_reload_senders(pid_t root, int depth)
 {
     (void)visit_below(root, depth, reload_if_sender);
 }
+
+static bool
+reload_if_postgres(pid_t pid)
+{
+    return is_postgres(pid) && kill(pid, SIGHUP) == 0;
+}
+
+bool
+pg_proc_reload_postmaster(pid_t guardian)
+{
+    return visit_below(guardian, 1, reload_if_postgres);
+}

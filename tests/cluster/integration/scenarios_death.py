@@ -213,3 +213,18 @@ def the_unit_sends_the_certificate_of_a_killed_guardian(run):
     with open(f"/proc/{old.init.pid}/root{args[-1]}", "rb") as page:
         check(page.read()[128:136] == bytes(8), "the lease page is still live")
     check_no_lease_is_waited_for(run, lab, w, old, at)
+
+
+@scenario
+def a_reload_does_not_wait_for_the_guardian(run):
+    """After a restart, gateways let their clients go as soon as the agent has opened the server."""
+    lab = run.cluster(nodes=1, lease_ms=20000)
+    node = lab.nodes[0]
+    slow = guardian(node)
+    slow.kill(signal.SIGSTOP)
+    try:
+        lab.hactl("hba", "add", "host template1 all all reject", check=True)
+        labs.wait_for("the rule to hold", lambda: node.sql("SELECT 1") and not node.sql(
+            "SELECT 1", database="template1", check=False), 5)
+    finally:
+        slow.kill(signal.SIGCONT)
