@@ -275,7 +275,8 @@ def flood(node, port, database):
 @sharing
 def a_flood_of_failed_logins_is_logged_within_a_rate_and_counted(_run, lab):
     side_by_side(flood, [(lab.nodes[0], lab.direct, "locked"),
-                         *((g, ports_of(g)[0], "shop") for g in lab.poolers)])
+                         (lab.gateways[0], ports_of(lab.gateways[0])[0], "locked"),
+                         (lab.bouncers[0], ports_of(lab.bouncers[0])[0], "shop")])
 
 
 def restart_poolers(lab, **env):
