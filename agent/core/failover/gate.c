@@ -106,7 +106,9 @@ policy_objection(const struct core *core, const struct candidate *to, uint64_t o
             return RULE_LAGS_TOO_MUCH;
         }
     }
-    if (own < required_lsn(s)) {
+    /* HA_SYNC also bars the policy where the primary's own disk has lost commits made alone. */
+    if (own < required_lsn(s) || (limits.needs_force && s->sync_count == 0 && bytes != 0 &&
+                                  copies_has_writer_lost_wal(core))) {
         return RULE_LAST_RECORD_MISSING;
     }
     return limits.needs_person ? RULE_NEEDS_CONSENT : RULE_NONE;

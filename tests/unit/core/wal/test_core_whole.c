@@ -207,6 +207,27 @@ a_primary_that_has_lost_wal_does_not_answer_for_an_absent_member(void **unused)
     }
 }
 
+static void
+auto_does_not_give_up_what_a_primary_committed_alone_and_then_lost(void **unused)
+{
+    struct event switchover = {
+        .type = EVENT_REQUEST,
+        .request = {.token = 1, .type = REQUEST_DECLARE, .is_anew = true, .primary = "10.0.0.1"}};
+
+    (void)unused;
+    begin_with_witnesses(3, 1, FAILOVER_AUTO, SYNC_ON);
+    lab_power_off(&lab, 1);
+    lab_run(&lab, 20000);
+    (void)fail_primary(FAULT_LOST_END);
+    lab_power_on(&lab, 0);
+    lab_power_on(&lab, 1);
+    lab_run(&lab, LONG_MS);
+    assert_int_equal(lab_primary(&lab), -1);
+    assert_int_equal(lab.nodes[lab_leader(&lab)].core.governor_rule, RULE_LAST_RECORD_MISSING);
+    agent_give(&lab.nodes[0], &switchover);
+    assert_true(lab_run_until_healthy(&lab, 0, LONG_MS));
+}
+
 /* After a power cut a witness remembers nothing of the primary's WAL but what the log has. */
 static void
 old_data_do_not_go_on_with_witnesses_alone(void **unused)
@@ -377,6 +398,7 @@ main(void)
         TEST(a_paused_holder_appoints_itself_for_a_new_timeline),
         TEST(an_orderly_stop_on_record_vouches_for_the_data_once),
         TEST(a_primary_that_has_lost_wal_does_not_answer_for_an_absent_member),
+        TEST(auto_does_not_give_up_what_a_primary_committed_alone_and_then_lost),
         TEST(old_data_do_not_go_on_with_witnesses_alone),
         TEST(a_standby_that_has_lost_wal_does_not_answer_for_the_primary),
         TEST(of_two_members_the_primary_waits_for_a_standby_that_boots_later),
