@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/advice/advice.h"
+#include "agent/core/advice/standstill.h"
 #include "agent/core/io/rules.h"
 #include "agent/core/replication/candidate.h"
 #include "agent/core/replication/rejoin.h"
@@ -276,7 +277,7 @@ operator_misses_standby(struct sim *sim)
     /* Such a log cannot hold a suspension, and the status asks to add a standby. */
     const bool is_of_older_level = level_at_force != 0 && level_at_force < LEVEL_SUSPENSION;
 
-    return picture.leader != NULL && picture.leader->status.sync == SYNC_PHASE_WAITING &&
+    return picture.leader != NULL && standstill_do_commits_wait(&picture.leader->status) &&
            advice.n_steps > 0 && (advice.steps[0].action == ACTION_START || is_of_older_level);
 }
 

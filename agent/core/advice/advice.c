@@ -629,7 +629,7 @@ advise_unreachable(const struct facts *f, const struct picture_member *holder)
     const struct candidate *to = candidate_find(f->list, f->n, st->heir);
 
     f->out->problem = st->is_closed                    ? PROBLEM_NO_PRIMARY
-                      : st->sync == SYNC_PHASE_WAITING ? PROBLEM_COMMITS_WAIT
+                      : standstill_do_commits_wait(st) ? PROBLEM_COMMITS_WAIT
                                                        : PROBLEM_PRIMARY_UNREACHABLE;
     SAY(f->out->why, "no standby gets WAL from %s, the primary", holder->address);
     STEP(f, ACTION_REPAIR, holder->address, "Open PostgreSQL's port between the members");
@@ -852,7 +852,7 @@ core_advise(const struct picture *p, bool is_restoring, struct advice *out)
         advise_outage(&f, is_restoring);
     } else if (health_bars_writes(head->status.health)) {
         advise_sick(&f, head);
-    } else if (takes_writes && head->status.sync == SYNC_PHASE_WAITING) {
+    } else if (takes_writes && standstill_do_commits_wait(&head->status)) {
         advise_commits(&f, head);
     } else if (out->n_absent > 0) {
         out->problem = PROBLEM_MEMBERS_ABSENT;

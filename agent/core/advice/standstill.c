@@ -14,13 +14,20 @@ status_of(const struct core *core, uint64_t id)
     return peer_is_fresh(core, p) ? &p->status : NULL;
 }
 
+/* The phase may be taken by a withdrawn guarantee, and the rule by a switchover. */
+bool
+standstill_do_commits_wait(const struct status *primary)
+{
+    return primary->sync == SYNC_PHASE_WAITING || primary->rule == RULE_COMMITS_WAIT;
+}
+
 static bool
 takes_writes(const struct core *core)
 {
     const struct status *st = status_of(core, core->state.holder);
 
     return st != NULL && st->lease_left_ms > 0 && core_suits_holder(core, &st->pg) &&
-           !st->is_closed && st->sync != SYNC_PHASE_WAITING;
+           !st->is_closed && !standstill_do_commits_wait(st);
 }
 
 /* A primary's WAL grows also with commits that wait. A recovery that stands still is ended. */

@@ -16,6 +16,8 @@
 /* Every wait that ends by a time limit of its own has ended by then. */
 #define STANDSTILL_MS 60000
 
+bool standstill_do_commits_wait(const struct status *primary);
+
 void standstill_watch(struct core *core);
 
 /* 0 while writes work. */

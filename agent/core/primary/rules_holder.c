@@ -365,14 +365,14 @@ explain_serving(struct core *core, struct effect_list *fx)
         core_explain(core, fx, RULE_SITE_BOTH_WRITE, core->site.seen.address);
     } else if (core->sync.is_closed) {
         core_explain(core, fx, RULE_CLIENTS_WAIT);
+    } else if (sync_do_commits_wait(core)) {
+        core_explain(core, fx, RULE_COMMITS_WAIT);
     } else if (core->sync.phase == SYNC_PHASE_FOREIGN) {
         core_explain(core, fx, RULE_SYNC_NAMES_CHANGED);
     } else if (core->sync.phase == SYNC_PHASE_UNASKED) {
         core_explain(core, fx, RULE_SYNC_COMMIT_OFF);
     } else if (core->sync.phase == SYNC_PHASE_ALONE) {
         core_explain(core, fx, RULE_PRIMARY_ASYNCHRONOUS);
-    } else if (core->sync.phase == SYNC_PHASE_WAITING) {
-        core_explain(core, fx, RULE_COMMITS_WAIT);
     } else if (explain_obstacle(core, fx)) {
         return;
     } else if ((core->pg.detours & PG_DETOUR_ROLE) != 0) {

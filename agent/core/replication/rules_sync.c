@@ -482,6 +482,16 @@ phase_of(const struct core *core)
     return told.count < wanted ? SYNC_PHASE_LESS : SYNC_PHASE_HELD;
 }
 
+bool
+sync_do_commits_wait(const struct core *core)
+{
+    const struct sync_part *s = &core->sync;
+    const bool is_put_back =
+        s->override != SYNC_OVERRIDE_NONE && s->seen.override == SYNC_OVERRIDE_NONE;
+
+    return s->phase == SYNC_PHASE_WAITING || (is_put_back && s->n_streaming < s->told.count);
+}
+
 /* Of those that stream and are waited for: the ones that a commit under remote_apply waits for in
  * vain just now. */
 static uint32_t

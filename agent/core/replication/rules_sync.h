@@ -32,4 +32,7 @@ bool sync_has_spoken(const struct core *core);
 /* The primary of this cluster may start again without a word with the log. */
 bool sync_lets_start_alone(const struct core *core);
 
+/* Also after an override was put back: the phase tells of that until standbys have caught up. */
+bool sync_do_commits_wait(const struct core *core);
+
 #endif
