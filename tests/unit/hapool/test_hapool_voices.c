@@ -284,6 +284,8 @@ another_cluster_is_refused_until_all_nodes_are_its_members(void **state)
     }
     aim_update(&aims, &CONFIG, &fact, now);
     assert_int_equal(aims.primary, 1);
+    say_more(1, WELL, 3, OTHER); /* the others still name that address as their primary */
+    assert_false(fact.is_opened);
     say(3, (struct said){0});
     say(2, (struct said){0});
     say_more(1, WELL, 3, OTHER);
