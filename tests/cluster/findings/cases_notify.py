@@ -104,7 +104,7 @@ def a_lost_primary_and_its_return_give_few_messages_and_an_update_none(run):
     wait_healthy(lab)
     # A sender that stops before it has told the others has its message repeated.
     labs.wait_for("all members to know that the end was told", lambda: not any(
-        "member_lost" in read(f"{n.dir}/data/state/findings") for n in lab.nodes))
+        '"code":"member_lost"' in read(f"{n.dir}/data/state/findings") for n in lab.nodes))
     n_incident = len(messages(mock))
     for node in lab.nodes:
         node.stop_agent()

@@ -274,8 +274,8 @@ def flood(node, port, database):
 @only_full
 @sharing
 def a_flood_of_failed_logins_is_logged_within_a_rate_and_counted(_run, lab):
-    side_by_side(flood, [(lab.nodes[0], lab.direct, "locked"),
-                         (lab.gateways[0], ports_of(lab.gateways[0])[0], "locked"),
+    flood(lab.nodes[0], lab.direct, "locked")  # alone: the server also counts Pgpool's refusals
+    side_by_side(flood, [(lab.gateways[0], ports_of(lab.gateways[0])[0], "locked"),
                          (lab.bouncers[0], ports_of(lab.bouncers[0])[0], "shop")])
 
 

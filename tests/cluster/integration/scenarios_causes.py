@@ -79,7 +79,7 @@ def commits_that_wait_are_the_first_line_and_its_command_ends_them(run):
     run.note(said.string)
     standby.sql(said[1])
     check(psql.wait(timeout=60) == 0, "the commit failed")
-    wait_status(lab, "^(?!Commits wait).*for a failover")
+    wait_status(lab, "^Writes work")
 
     standby.power_off()
     psql, _ = waiting_commit(lab, primary, "CREATE TABLE b ()")
