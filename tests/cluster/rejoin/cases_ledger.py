@@ -2,8 +2,8 @@
 import os
 import shutil
 
-from rejoinlab import (Since, as_postgres, check_same, cluster, fail_over, wait_back,
-                       wait_replayed, write_by_hand)
+from rejoinlab import (Since, as_postgres, check_same, cluster, fail_over, stall_after, unstall,
+                       wait_back, wait_replayed, write_by_hand)
 from clusters import labs
 from harness import check, only_full, scenario
 
@@ -81,7 +81,12 @@ def old_volumes_are_restored(run):
     """A standby's and a primary's data of long ago come back: they join, or are replaced."""
     lab = cluster(run, failover="auto")
     n1, n2, n3 = lab.nodes
+    for n in n2, n3:  # data without WAL of their own would rightly stream on
+        stall_after(n, n1, 0)
+    n1.sql("SET synchronous_commit = local", "CREATE TABLE unsent ()")
     n1.power_off()  # as a snapshot of a running primary is
+    for n in n2, n3:
+        unstall(n)
     shutil.copytree(n1.pgdata, f"{n1.dir}/snapshot", symlinks=True)
     run_as = shutil.chown
     new = lab.wait_primary()

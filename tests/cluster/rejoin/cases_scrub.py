@@ -224,7 +224,7 @@ def a_healing_removes_no_data_to_make_room(run):
     node.exec("truncate", "-s0", "/mnt/data/" + node.sql("SELECT pg_relation_filepath('orders')"))
     hactl(lab, "scrub", "start", node.name)
     node.wait_logged("no room for a copy next to the damaged data", seconds=120)
-    wait_status(lab, f"a rebuild has not cured it.*hactl reinit {node.name}")
+    wait_status(lab, f"no room for a second copy.*hactl reinit {node.name}")
     wait_for("the old data to serve", lambda: count(node, "items") == str(ROWS))
     wait_for("the copy", lambda: lab.hactl("reinit", node.name).returncode == 0, 120)
     wait_for("the rows", lambda: count(node) == str(ROWS), 120)
