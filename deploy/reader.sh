@@ -155,8 +155,15 @@ collect_answers() {
     done
 }
 
-# A question may have made a service, and removes it when it ends.
-end_questions() { [ ${#asking[@]} -eq 0 ] || { kill "${asking[@]}"; wait "${asking[@]}"; } 2>/dev/null || true; }
+# A question may have made a service, and removes it when it ends. Bash forgets the end of a child if a signal arrives
+# at the same moment, and `wait` would then never return.
+end_questions() {
+    local pid
+    for pid in "${asking[@]}"; do kill "$pid" || true; done
+    for pid in "${asking[@]}"; do
+        while kill -0 "$pid"; do sleep 0.1; done
+    done
+} 2>/dev/null
 
 # Lets hadeploy carry out the verb $1 on a new survey. The other arguments are more variables.
 # shellcheck disable=SC2034 # init reads `extra`

@@ -1,5 +1,6 @@
 """What hadeploy makes of the stack's files beside a Swarm's answers, which are made by hand."""
 import json
+import os
 import subprocess
 
 from harness import ROOT
@@ -269,9 +270,31 @@ def a_line_of_progress_that_arrives_in_parts_stays_whole():
         yield said
 
 
+def a_signal_that_arrives_with_an_answer_ends_the_program():
+    """On one processor and without priority, the shell wakes only when the question has ended.
+    Another question is still open, and must have cleaned up before the shell ends."""
+    script = f'. "{ROOT}/deploy/reader.sh"; . "{ROOT}/deploy/progress.sh"' + """
+        begin_progress
+        trap 'chrt --other -p 0 $$; end_questions; echo ended; rm -r "$scratch"' EXIT
+        (until [ -e "$scratch/open" ]; do sleep 0.05; done; chrt --idle -p 0 $$; kill $$) &
+        asking+=($!)
+        (trap 'sleep 0.1; echo cleaned; exit' TERM; : >"$scratch/open"
+            for _ in {1..600}; do sleep 0.1; done) &
+        asking+=($!)
+        collect_answers first second"""
+    for _ in range(10):
+        done = subprocess.run(["timeout", "--signal=KILL", "60", "taskset", "--cpu-list",
+                               str(min(os.sched_getaffinity(0))), "bash", "-c", script],
+                              capture_output=True, text=True, check=False)
+        if done.stdout != "cleaned\nended\n":
+            yield str(done)
+            return
+
+
 CHECKS = (the_plan_names_each_change_and_restarts_only_its_service,
           a_newer_digest_and_an_edited_stack_file_restart_too,
           each_weakening_is_named_and_its_reverse_is_not, no_secret_is_shown_or_kept,
           no_member_is_stopped_while_another_cannot_start, swarm_goes_back_only_to_what_has_run,
           a_wait_does_not_count_what_was_pending_in_the_wait_before,
+          a_signal_that_arrives_with_an_answer_ends_the_program,
           what_does_not_run_has_swarms_cause, a_line_of_progress_that_arrives_in_parts_stays_whole)
