@@ -5,6 +5,7 @@ import json
 import engines
 from harness import check, scenario
 import receiver
+from shared import discard_diverged
 from stack import NAME, labs
 
 TOKEN = "hUsH-token"
@@ -12,6 +13,7 @@ TOKEN = "hUsH-token"
 
 @scenario
 def receivers_in_a_secret_are_told_and_their_token_shows_nowhere(stack, _note, _is_full):
+    discard_diverged(stack)
     address = f"{engines.NET}.1"
     for name, url in (("notify_bad", f"htps://ntfy.sh/{TOKEN}"),
                       ("notify_good", f"http://{address}:{receiver.PORT}/json/{TOKEN}")):

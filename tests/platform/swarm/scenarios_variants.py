@@ -6,8 +6,8 @@ import shutil
 
 from harness import Missing, check, only_full
 import stack as stacks
-from shared import (check_deploy_after_service_update, load_images, other, task_ids, wait_gateways,
-                    wait_replaced)
+from shared import (check_deploy_after_service_update, discard_diverged, load_images, other,
+                    task_ids, wait_gateways, wait_replaced)
 from stack import NAME, labs
 
 
@@ -105,6 +105,7 @@ def prometheus_loads_the_alerts_and_tells_that_there_is_no_primary(stack, note, 
     """deploy/alerts.yml in a real Prometheus: every rule evaluates; the ones that must, fire."""
     if shutil.which("prometheus") is None:
         raise Missing("prometheus is not installed")
+    discard_diverged(stack)
     primary = stack.wait_healthy()
     config = f"{stack.dir}/prometheus.yml"
     with open(config, "w", encoding="utf-8") as f:

@@ -1,4 +1,5 @@
 """What several scenarios on a Swarm do."""
+import json
 import os
 import re
 import shutil
@@ -58,6 +59,13 @@ def load_images(stack, node):
             if tag.startswith(f"{image}-"):
                 node.docker("tag", image, tag)
     node.docker("tag", stacks.IMAGES[0], NEXT)
+
+
+def discard_diverged(stack):
+    """A failover in an earlier scenario may have left commits out, which is rightly an alarm."""
+    primary = stack.wait_ready()
+    for case in json.loads(stack.hactl(primary, "diverged", "--json").stdout):
+        stack.hactl(primary, "diverged", "discard", case["id"])
 
 
 def timeline(stack, node):
