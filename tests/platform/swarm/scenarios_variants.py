@@ -18,11 +18,12 @@ def haproxy_leads_to_the_primary(stack, note, _is_full):
     stack.builder.base_image("bookworm")
     stack.build_and_load(os.path.join(os.path.dirname(__file__), "haproxy"), "haproxy")
     stack.manager().docker("service", "rm", f"{NAME}_pgpool")
+    labs.wait_for("the gateways to free their ports", lambda: not stack.gateway_nodes(), 120, 0.5)
     stack.primary = primary
     stack.script("deploy", "--gateway", "haproxy", HAWSER_HAPROXY_IMAGE="hawser-haproxy:test")
 
     def where(port, sql):
-        return next((x for x in (stack.sql(n.ip, sql, port=port) for n in stack.members)
+        return next((x for x in (stack.sql(n.ip, sql, port=port) for n in stack.lab.nodes)
                      if x is not None), None)
 
     def ready():
