@@ -6,6 +6,7 @@ import shutil
 
 from harness import Missing, check, only_full
 import stack as stacks
+from scenarios_years import remove_stack
 from shared import (check_deploy_after_service_update, discard_diverged, load_images, other,
                     task_ids, wait_gateways, wait_replaced)
 from stack import NAME, labs
@@ -159,11 +160,8 @@ def prometheus_loads_the_alerts_and_tells_that_there_is_no_primary(stack, note, 
 def two_databases_and_a_witness(stack, note, _is_full):
     """The stack is removed and a new one deployed: the witness keeps no data, and its vote lets
     the cluster fail over when one of the two databases is lost."""
-    first, second, third = stack.members[:3]
-    stack.manager().docker("stack", "rm", NAME)
-    for node in stack.members:
-        labs.wait_for("the volume to be free", lambda node=node: node.docker(
-            "volume", "rm", f"{NAME}_database", check=False).returncode == 0, 200, 0.5)
+    first, second, third = stack.lab.nodes[:3]
+    remove_stack(stack)
     for label in ("witness=true", "database=false"):
         stack.manager().docker("node", "update", "--label-add", label, third.name)
     stack.members, stack.primary = [first, second], first

@@ -16,13 +16,20 @@ POSTGRES_UID = 999
 READ_PORT = 6433
 
 
+def remove_volume(node):
+    """After a power cut, Swarm may forget a stopped container, which then holds the volume."""
+    node.docker("container", "prune", "--force", "--filter",
+                f"label=com.docker.swarm.service.name={NAME}_database", check=False)
+    return node.docker("volume", "rm", "--force", f"{NAME}_database", check=False).returncode == 0
+
+
 def remove_stack(stack):
     stack.close()
     stack.manager().docker("stack", "rm", NAME, check=False)
     for node in stack.lab.nodes:
-        labs.wait_for(f"{node.name} to have nothing of the stack", lambda node=node: node.docker(
-            "volume", "rm", "--force", f"{NAME}_database", check=False).returncode == 0 and not
-            node.docker("network", "ls", "-q", "--filter", f"name={NAME}_").stdout, 200, 0.5)
+        labs.wait_for(f"{node.name} to have nothing of the stack", lambda node=node: (
+            remove_volume(node) and not
+            node.docker("network", "ls", "-q", "--filter", f"name={NAME}_").stdout), 200, 0.5)
 
 
 def label(stack, node, is_database):
