@@ -20,27 +20,39 @@
 
 struct range {
     int64_t from_s;
-    int64_t until_s; /* a time before this second can be restored */
+    int64_t until_s; /* a time before this one can be restored */
+    long until_us;   /* its fraction: the mistake may be the last commit, a moment after the time */
 };
+
+static bool
+reaches_beyond(const struct range *range, int64_t at_s, long at_us)
+{
+    return range->until_s != at_s ? range->until_s > at_s : range->until_us > at_us;
+}
 
 /* Recovery to a time ends before a later record of this kind, and fails without one. */
 static void
 on_record(void *data, const char *line)
 {
-    int64_t *last_s = data;
+    struct range *range = data;
     const char *record = strstr(line, "desc: ");
     char day[11];
     char second[9];
+    char fraction[7];
     char text[TIMESTAMP_MAX];
     int64_t at_s = 0;
 
-    if (record == NULL || (sscanf(record, "desc: COMMIT %10s %8s", day, second) != 2 &&
-                           sscanf(record, "desc: ABORT %10s %8s", day, second) != 2)) {
+    if (record == NULL ||
+        (sscanf(record, "desc: COMMIT %10s %8s.%6s", day, second, fraction) != 3 &&
+         sscanf(record, "desc: ABORT %10s %8s.%6s", day, second, fraction) != 3)) {
         return;
     }
+    const long at_us = strtol(fraction, NULL, 10);
+
     (void)snprintf(text, sizeof text, "%sT%sZ", day, second);
-    if (timestamp_parse(text, &at_s) == TIMESTAMP_ZONED && at_s > *last_s) {
-        *last_s = at_s;
+    if (timestamp_parse(text, &at_s) == TIMESTAMP_ZONED && !reaches_beyond(range, at_s, at_us)) {
+        range->until_s = at_s;
+        range->until_us = at_us;
     }
 }
 
@@ -49,7 +61,7 @@ static int
 read_last_commit(const struct task *task,
                  const char *stored,
                  const char *segment,
-                 int64_t *out_s,
+                 struct range *out,
                  struct err *err)
 {
     char scratch[] = "/tmp/habackup-XXXXXX";
@@ -70,7 +82,7 @@ read_last_commit(const struct task *task,
 
     rc = rc == HA_OK ? process_run_into(unpack, plain, err) : rc;
     if (rc == HA_OK) {
-        (void)process_each_line(dump, on_record, out_s);
+        (void)process_each_line(dump, on_record, out);
     }
     recovery_empty(scratch);
     (void)rmdir(scratch);
@@ -97,7 +109,7 @@ read_range(const struct task *task, const struct plan *p, struct range *out, str
         }
         catalog_name_before(c, p->walk.end_lsn - i * c->segment_bytes, name);
         if (archive_path(c, name, stored)) {
-            TRY(read_last_commit(task, stored, name, &out->until_s, err));
+            TRY(read_last_commit(task, stored, name, out, err));
         }
     }
     return HA_OK;
@@ -111,7 +123,7 @@ judge(const struct plan *p, const struct range *range, struct err *err)
     if (plan_lacks_wal(p) || p->walk.end_lsn < p->backup->stop_lsn) {
         return plan_refuse_hole(p, err);
     }
-    if (is_time && p->target.before_s >= range->until_s) {
+    if (is_time && !reaches_beyond(range, p->target.before_s, p->target_us)) {
         return p->walk.has_hole
                    ? err_set(err, HA_ENOTFOUND, "the archive lacks %s", p->walk.missing)
                    : err_set(err,

@@ -45,6 +45,10 @@ read_target(const char *text, struct plan *p, struct err *err)
     if (timestamp_parse(whole, &p->target.before_s) != TIMESTAMP_ZONED) {
         return err_set(err, HA_EINVAL, "%.60s: allowed: latest, an LSN, a time with a zone", text);
     }
+    p->target_us = 0;
+    for (int i = 1; i <= 6; i++) {
+        p->target_us = p->target_us * 10 + (i <= n_digits ? fraction[i] - '0' : 0);
+    }
     timestamp_format(p->target.before_s, utc);
     (void)snprintf(p->setting,
                    sizeof p->setting,

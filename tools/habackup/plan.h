@@ -11,6 +11,7 @@
 struct plan {
     struct catalog catalog;
     struct catalog_target target;
+    long target_us;    /* of a time: the fraction beyond target.before_s */
     char setting[128]; /* that tells PostgreSQL the target; "" = the end of the archive */
     const struct catalog_backup *backup;
     struct catalog_walk walk;

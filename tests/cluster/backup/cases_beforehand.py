@@ -53,6 +53,19 @@ def a_target_is_checked_without_a_restore(run):
         run.habackup(f"lacks {hole}", "--target", target, "check", status=1)
 
 
+@scenario
+def the_moment_before_the_last_commit_is_a_target(run):
+    """That commit may be the mistake."""
+    n1 = run.backed_up(nodes=1, HA_SICK_MS="0",
+                       POSTGRESQL_CONF="track_commit_timestamp=on|autovacuum=off").nodes[0]
+    now(n1)
+    archive(n1)
+    before, at = (n1.sql(f"SELECT to_json(c.timestamp - interval '{us} microseconds') #>> '{{}}' "
+                         "FROM pg_last_committed_xact() c") for us in (1, 0))
+    run.habackup("leads to the target", "--target", before, "check")
+    run.habackup("no commit after that time", "--target", at, "check", status=1)
+
+
 @only_full
 def a_newer_cluster_of_the_same_origin_is_named(run):
     n1 = run.backed_up(nodes=1).nodes[0]
