@@ -6,8 +6,9 @@ import shutil
 
 from harness import Missing, check, only_full
 import stack as stacks
-from shared import (check_deploy_after_service_update, load_images, other, task_ids, wait_gateways,
-                    wait_replaced)
+from scenarios_years import remove_stack
+from shared import (check_deploy_after_service_update, discard_diverged, load_images, other,
+                    task_ids, wait_gateways, wait_replaced)
 from stack import NAME, labs
 
 
@@ -18,11 +19,12 @@ def haproxy_leads_to_the_primary(stack, note, _is_full):
     stack.builder.base_image("bookworm")
     stack.build_and_load(os.path.join(os.path.dirname(__file__), "haproxy"), "haproxy")
     stack.manager().docker("service", "rm", f"{NAME}_pgpool")
+    labs.wait_for("the gateways to free their ports", lambda: not stack.gateway_nodes(), 120, 0.5)
     stack.primary = primary
     stack.script("deploy", "--gateway", "haproxy", HAWSER_HAPROXY_IMAGE="hawser-haproxy:test")
 
     def where(port, sql):
-        return next((x for x in (stack.sql(n.ip, sql, port=port) for n in stack.members)
+        return next((x for x in (stack.sql(n.ip, sql, port=port) for n in stack.lab.nodes)
                      if x is not None), None)
 
     def ready():
@@ -105,6 +107,7 @@ def prometheus_loads_the_alerts_and_tells_that_there_is_no_primary(stack, note, 
     """deploy/alerts.yml in a real Prometheus: every rule evaluates; the ones that must, fire."""
     if shutil.which("prometheus") is None:
         raise Missing("prometheus is not installed")
+    discard_diverged(stack)
     primary = stack.wait_healthy()
     config = f"{stack.dir}/prometheus.yml"
     with open(config, "w", encoding="utf-8") as f:
@@ -157,11 +160,8 @@ def prometheus_loads_the_alerts_and_tells_that_there_is_no_primary(stack, note, 
 def two_databases_and_a_witness(stack, note, _is_full):
     """The stack is removed and a new one deployed: the witness keeps no data, and its vote lets
     the cluster fail over when one of the two databases is lost."""
-    first, second, third = stack.members[:3]
-    stack.manager().docker("stack", "rm", NAME)
-    for node in stack.members:
-        labs.wait_for("the volume to be free", lambda node=node: node.docker(
-            "volume", "rm", f"{NAME}_database", check=False).returncode == 0, 200, 0.5)
+    first, second, third = stack.lab.nodes[:3]
+    remove_stack(stack)
     for label in ("witness=true", "database=false"):
         stack.manager().docker("node", "update", "--label-add", label, third.name)
     stack.members, stack.primary = [first, second], first
