@@ -1,6 +1,7 @@
 /*
- * senders.c - the default of wal_sender_timeout is short, but not for the consumers of users.
+ * senders.c - a WAL sender does not outlast its peer for long.
  *
+ * The default of wal_sender_timeout is short, but not for the consumers of users.
  * The sender of a lost member keeps that member's slot busy, and counts as connected. The same
  * short time would end a consumer that works on a large transaction. The choice is made here,
  * because only the sending server knows whether an operator has given it a value.
@@ -8,6 +9,7 @@
 #include "postgres.h"
 
 #include "libpq/auth.h"
+#include "miscadmin.h"
 #include "replication/walsender.h"
 #include "utils/guc.h"
 
@@ -18,6 +20,7 @@
 #define SETTING "wal_sender_timeout"
 
 static ClientAuthentication_hook_type prev_authentication = NULL;
+static emit_log_hook_type prev_emit_log = NULL;
 
 static bool
 is_member(const Port *port)
@@ -55,9 +58,30 @@ senders_authentication(Port *port, int status)
     }
 }
 
+/* No timeout covers a sender's last message, which waits for room in the socket. Meanwhile the slot
+ * is busy, and a checkpoint that wants to invalidate the slot waits too. A second termination that
+ * is pending makes PostgreSQL drop the message instead of waiting. */
+static void
+senders_emit_log(ErrorData *error)
+{
+    static bool is_ending = false;
+
+    if (prev_emit_log != NULL) {
+        prev_emit_log(error);
+    }
+    if (am_walsender && error->elevel == FATAL && error->sqlerrcode == ERRCODE_ADMIN_SHUTDOWN &&
+        !is_ending) {
+        is_ending = true;
+        InterruptPending = true;
+        ProcDiePending = true;
+    }
+}
+
 void
 fence_init_senders(void)
 {
+    prev_emit_log = emit_log_hook;
+    emit_log_hook = senders_emit_log;
     prev_authentication = ClientAuthentication_hook;
     ClientAuthentication_hook = senders_authentication;
 }

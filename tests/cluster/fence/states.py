@@ -469,6 +469,24 @@ def a_walsender_that_has_nothing_to_send_is_cut_as_well(bench):
         server.stop()
 
 
+def a_walsender_whose_peer_reads_nothing_can_be_ended(bench):
+    """A checkpoint that invalidates the slot signals once, and then waits for the sender's end."""
+    server, _ = bench.fenced("stuck", wal_sender_timeout=0)
+    server.sql("SELECT pg_create_physical_replication_slot('stuck', true)")
+    start = server.sql("SELECT pg_current_wal_lsn()")
+    with server.session(replication="true") as standby:
+        standby.start(f"START_REPLICATION SLOT stuck PHYSICAL {start} TIMELINE 1")
+        assert standby.message()[0] == b"W"
+        server.sql("SELECT pg_logical_emit_message(true, 'x', repeat('x', 30000000))")
+        wait_for("a full socket", lambda: server.sql(
+            "SELECT wait_event = 'WalSenderMain' AND pg_current_wal_flush_lsn() - sent_lsn > 1e7"
+            " FROM pg_stat_replication JOIN pg_stat_activity USING (pid)") == "t")
+        send(signal.SIGTERM, standby.pid)
+        wait_for("the walsender's end", lambda: not is_alive(standby.pid))
+    assert server.sql("SELECT active FROM pg_replication_slots WHERE slot_name = 'stuck'") == "f"
+    assert "terminated by signal" not in server.read_log()
+
+
 def a_clean_shutdown_under_a_lease_ships_its_last_record(bench):
     """During a switchover the lease stays until the server has stopped."""
     server = bench.server()
@@ -521,4 +539,5 @@ TESTS = [initdb_and_single_user_mode_need_no_lease,
          the_worker_kills_when_the_postmaster_is_stopped,
          no_walsender_ships_anything_without_a_lease,
          a_walsender_that_has_nothing_to_send_is_cut_as_well,
+         a_walsender_whose_peer_reads_nothing_can_be_ended,
          a_clean_shutdown_under_a_lease_ships_its_last_record]
