@@ -161,7 +161,9 @@ find_lost_members(const struct finder *f)
         if (m->is_fresh || m->is_unwatched || f->picture->core->state.cluster_id == 0) {
             continue;
         }
-        const bool is_replaced = failed != NULL && strcmp(failed->holder_address, m->address) == 0;
+        const bool was_back = m->is_known && m->status.pg.is_streaming;
+        const bool is_replaced =
+            failed != NULL && !was_back && strcmp(failed->holder_address, m->address) == 0;
         const char *words = api_last_words(f->picture, m->address);
         json_t *finding = finding_add(f,
                                       m->address,

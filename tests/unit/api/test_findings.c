@@ -165,6 +165,23 @@ no_rule_that_asks_for_attention_is_green(void **state)
 }
 
 static void
+a_former_primary_that_is_lost_as_a_standby_has_caused_no_failover(void **state)
+{
+    (void)state;
+    scene_reign(&core.state, core.state.reign + 1, 2, 2, "the primary is gone");
+    scene_reign(&core.state, core.state.reign + 1, 0, 2, "the primary is gone");
+    scene_peer(&core, 0)->status.reign = core.state.reign;
+    scene_peer(&core, 2)->heard_at = mono_add(core.now, -60000);
+    for (int was_back = 0; was_back < 2; was_back++) {
+        scene_peer(&core, 2)->status.pg.is_streaming = was_back;
+        (void)look();
+        assert_int_equal(strstr(get_text(json_array_get(board.before, 0), "text"), "has moved") ==
+                             NULL,
+                         was_back);
+    }
+}
+
+static void
 report_of_n3(const char *code, int age_s)
 {
     /* clang-format off */
@@ -437,6 +454,8 @@ main(void)
             diverged_commits_are_a_note_only_after_a_failover_that_needed_no_consent, set_up),
         cmocka_unit_test_setup(a_lack_of_room_hides_a_low_disk_but_no_hung_server, set_up),
         cmocka_unit_test_setup(no_rule_that_asks_for_attention_is_green, set_up),
+        cmocka_unit_test_setup(a_former_primary_that_is_lost_as_a_standby_has_caused_no_failover,
+                               set_up),
         cmocka_unit_test_setup(what_a_member_has_reported_is_shared_and_outlasts_it, set_up),
         cmocka_unit_test_setup(a_gateway_is_expected_until_it_leaves_or_is_replaced, set_up),
         cmocka_unit_test_setup(a_crash_loop_or_an_earlier_release_leaves_no_gateway_to_be_missed,
