@@ -93,6 +93,7 @@ class Case:
         self.writers = run.writers(lab, threads=2)
         self.at = labs.boottime_ns()
         self.wants_rewind = False  # of the primary whose power fails afterwards
+        self.exit_status = 0  # of `hactl status` while a failover would work
 
     def latest(self):
         """Who acknowledged the newest write."""
@@ -194,7 +195,7 @@ def wait_ready(case):
     """The verdict is of a moment, and an event may take a moment to show: it must last."""
     def lasts():
         done = case.lab.hactl("status")
-        is_ready = done.returncode == 0 and "nothing lost" in done.stdout
+        is_ready = done.returncode == case.exit_status and "nothing lost" in done.stdout
         against = doubts(case) if is_ready else []
         said.append(done.stdout + "\n".join(against))
         if against or not is_ready:

@@ -21,7 +21,9 @@ def read_only_by_default(case):
     """default_transaction_read_only=on, as before a migration."""
     case.alter("default_transaction_read_only = on")
     case.says("default_transaction_read_only is on")
+    case.exit_status = 6
     yield
+    case.exit_status = 0
     case.ask(case.latest(), "SET default_transaction_read_only = off")
     case.reset("default_transaction_read_only")
     case.says_no_more("default_transaction_read_only is on")
