@@ -1,5 +1,7 @@
 """What users do to roles, databases, sessions and their settings: the agent needs none of it."""
 import math
+import os
+import signal
 import time
 
 import fieldlab as frame
@@ -261,11 +263,15 @@ def replicator_dropped(case):
 def full_of_superusers(case):
     """Superusers hold every connection, and come back at once."""
     places = int(case.ask(case.primary, "SHOW max_connections"))  # an earlier case may raise it
-    mine, case.lab.user = case.lab.user, DBA
-    case.lab.write(threads=places, seconds=30, name="crowd", pause_us=200_000)
-    case.lab.user = mine
-    case.says("all connections for ordinary roles are taken", 25)
-    labs.let_pass(10)
+    hold = r"""for _ in $(seq 600); do "$0" "$@" -c '\! sleep 600' && break; sleep 0.5; done"""
+    crowd = [case.lab.client_popen("sh", "-c", hold, labs.PSQL, "-Xwh", case.primary.ip, "-U", DBA,
+                                   "-d", POSTGRES) for _ in range(places)]
+    try:
+        case.says("all connections for ordinary roles are taken", 25)
+        labs.let_pass(10)
+    finally:
+        for client in crowd:
+            os.killpg(client.pid, signal.SIGKILL)
     yield
 
 
