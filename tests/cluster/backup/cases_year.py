@@ -13,7 +13,7 @@ from harness import check, only_full, read, wait_for
 
 RATIO_MAX = 1.2
 # Raft's log, the audit, the events and the old versions are far from full after ten events.
-STATE_KB_MAX = 1024
+STATE_KB_MAX = 1024 + 4096  # the second part is the fixed file of store/disk/reserve_file.h
 FREEZE_AGE = 100_000  # the least that PostgreSQL allows
 SETTINGS = (f"autovacuum_freeze_max_age={FREEZE_AGE}", "autovacuum_naptime=2s",
             "wal_keep_size=192MB", "min_wal_size=32MB", "max_wal_size=64MB")

@@ -187,7 +187,7 @@ def each_fault_of_the_page_closes_and_names_itself(bench):
         "another boot": lambda p: spoil(p, 16, b"zz"),
         "another time namespace": lambda p: spoil(p, 56, b"\x01\x02\x03"),
         "contains no reign": lambda p: spoil(p, 64, bytes(8)),
-        "wrong size": lambda p: spoil(p, 384, b"x"),
+        "wrong size": lambda p: spoil(p, os.path.getsize(p), b"x"),
         "writable by other users": lambda p: os.chmod(p, 0o664),
         "not a regular file": lambda p: (os.rename(p, p + ".real"), os.symlink(p + ".real", p)),
         "no lease file": os.unlink,
