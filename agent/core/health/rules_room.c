@@ -33,6 +33,12 @@ room_is_clearly_more(const struct core *core, const struct status *of, uint64_t 
            of->disk_free > than_bytes + CLEARLY * core->config.disk_reserve;
 }
 
+bool
+room_is_scarce(const struct core *core, const struct status *of)
+{
+    return of->disk_free != 0 && of->disk_free <= CLEARLY * core->config.disk_reserve;
+}
+
 const struct status *
 room_standby(const struct core *core, size_t slot)
 {

@@ -14,6 +14,9 @@ uint64_t room_low_bytes(const struct core *core, uint64_t total_bytes);
 /* Whether a primary with a low disk gains anything by handing over to that member. */
 bool room_is_clearly_more(const struct core *core, const struct status *of, uint64_t than_bytes);
 
+/* No primary would move to that member for room. False while its disk is not measured. */
+bool room_is_scarce(const struct core *core, const struct status *of);
+
 /* The own disk is low, and for a while a standby has had clearly more. */
 bool room_is_elsewhere(const struct core *core);
 

@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "agent/core/health/rules_room.h"
 #include "agent/core/replication/max_lag.h"
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/replication/rules_slots.h"
@@ -312,10 +313,11 @@ enum criterion {
     BY_REACHABLE, /* standbys could stream from it when it was last the primary */
     BY_DECLARED,
     BY_PRIORITY,
+    BY_ROOM,    /* its disk is far from low, so the primary need not move again */
     BY_UPDATED, /* a rolling update will not stop this member again */
 };
 
-#define CRITERIA_MAX 12
+#define CRITERIA_MAX 13
 #define STARTED_TOGETHER_MS 3000
 #define UPDATE_MS 600000 /* from one member's start to the next member's stop */
 
@@ -323,9 +325,9 @@ enum criterion {
 /* clang-format off */
 static const uint8_t ORDERS[][CRITERIA_MAX] = {
     [OCCASION_MOST_WAL]   = {BY_WAL, BY_SOUND, BY_HEALTH, BY_REACHABLE, BY_FILES, BY_DECLARED,
-                             BY_PRIORITY},
+                             BY_PRIORITY, BY_ROOM},
     [OCCASION_FAILOVER]   = {BY_LISTED, BY_REQUIRED, BY_ATTEMPTS, BY_SOUND, BY_FILES, BY_BACKLOG,
-                             BY_WAL, BY_HEALTH, BY_REACHABLE, BY_DECLARED, BY_PRIORITY},
+                             BY_WAL, BY_HEALTH, BY_REACHABLE, BY_DECLARED, BY_PRIORITY, BY_ROOM},
     [OCCASION_SWITCHOVER] = {BY_CLOSE, BY_LISTED, BY_SOUND, BY_OWN_FILES, BY_SLOTS, BY_REACHABLE,
                              BY_DECLARED, BY_FILES, BY_PRIORITY, BY_UPDATED, BY_WAL},
     [OCCASION_READER]     = {BY_WAL, BY_SOUND},
@@ -392,6 +394,8 @@ score(const struct ranking *r, enum criterion by, const struct candidate *c)
         return is_updated(r->holder, c) ? UPDATE_MS - (int64_t)c->status->uptime_ms : 0;
     case BY_PRIORITY:
         return c->status->priority;
+    case BY_ROOM:
+        return !room_is_scarce(r->core, c->status);
     case BY_WAL: /* goes_before() compares these two pairwise */
     case BY_ADDRESS:
     default:

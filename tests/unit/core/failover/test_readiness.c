@@ -14,6 +14,7 @@
 #include <cmocka.h>
 
 #include "agent/core/failover/readiness.h"
+#include "agent/core/replication/candidate.h"
 #include "tests/unit/core/governor_scenes.h"
 
 static struct core core;
@@ -119,10 +120,33 @@ it_knows_when_the_choice_would_not_end_well(void **unused)
     }
 }
 
+/* A full disk may end the primary before a switchover has begun. */
+static void
+of_equal_standbys_one_with_room_takes_over(void **state)
+{
+    struct candidate list[HA_MEMBER_SLOTS];
+
+    (void)state;
+    scene_healthy(&core, 0);
+    core.config.disk_reserve = 64 << 20;
+    scene_peer(&core, 2)->status.pg = scene_peer(&core, 1)->status.pg;
+    for (unsigned roomy = 1; roomy <= 2; roomy++) {
+        for (unsigned i = 1; i <= 2; i++) {
+            scene_peer(&core, i)->status.health = HEALTH_WELL;
+            scene_peer(&core, i)->status.disk_free = i == roomy ? 900U << 20 : 200U << 20;
+        }
+        const size_t n = candidates_list(&core, list);
+
+        assert_string_equal(candidate_first(&core, list, n, OCCASION_FAILOVER)->member->address,
+                            SCENE_IPS[roomy]);
+    }
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(of_equal_standbys_one_with_room_takes_over),
         cmocka_unit_test(it_names_the_successor_and_the_loss),
         cmocka_unit_test(it_knows_when_nobody_would_be_chosen),
         cmocka_unit_test(it_knows_when_the_choice_would_not_end_well),
