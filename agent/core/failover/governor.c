@@ -21,6 +21,7 @@
 #include "agent/core/membership/governor_members.h"
 #include "agent/core/replication/candidate.h"
 #include "agent/core/replication/copies.h"
+#include "agent/core/replication/max_lag.h"
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/site/site.h"
 #include "agent/core/switchover/governor_handover.h"
@@ -113,6 +114,9 @@ appoint(struct core *core, struct effect_list *fx, const struct candidate *c, co
     cmd.appoint.epoch = core->state.sync_epoch;
     cmd.appoint.wall_ms = core->wall_ms;
     cmd.appoint.mile = governor_mile_record(core, c);
+    if (copies_has_writer_lost_wal(core) && cmd.appoint.mile.end_lsn < max_lag_written_lsn(core)) {
+        cmd.appoint.mile.end_lsn = 0; /* such a disk does not show how much was left behind */
+    }
     cmd.appoint.lsn = governor_whole_lsn(core, c);
     (void)snprintf(cmd.appoint.why, sizeof cmd.appoint.why, "%s", why);
     if (effect_propose(core, fx, &cmd)) {

@@ -1,7 +1,5 @@
 #include "agent/core/wal/governor_mile.h"
 
-#include "agent/core/replication/copies.h"
-#include "agent/core/replication/max_lag.h"
 #include "agent/core/view/effects.h"
 #include "base/level.h"
 
@@ -146,10 +144,7 @@ governor_mile_record(const struct core *core, const struct candidate *to)
 {
     const struct mile_offer *offer = offer_of_writer(core, false);
     const bool is_known = offer != NULL && offer->is_final && core->state.site.follows_from == 0;
-    /* A disk that has lost WAL does not show how much was left behind. */
-    const bool is_short =
-        is_known && copies_has_writer_lost_wal(core) && offer->end_lsn < max_lag_written_lsn(core);
 
-    return (struct reign_mile){.end_lsn = is_known && !is_short ? offer->end_lsn : 0,
+    return (struct reign_mile){.end_lsn = is_known ? offer->end_lsn : 0,
                                .carried_bytes = taken_by(core, to)->bytes};
 }
