@@ -9,8 +9,11 @@
 #include "fence/ha_fence/room.h"
 
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/uio.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "access/xact.h"
@@ -22,11 +25,13 @@
 #include "utils/wait_event.h"
 #endif
 
+#include "base/reserve.h"
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/imports.h"
 
 #define LOOK_BYTES (256 << 10)   /* between two looks, while room is not short */
 #define UNLOGGED_BYTES (1 << 20) /* no logged relation grows by more without a WAL record */
+#define XFS_STEP_BYTES ((off_t)1 << 20)
 
 /* An unlogged or temporary table takes no room on a standby. */
 static bool
@@ -94,6 +99,36 @@ claim(enum room_use use, int fd, off_t offset, int64_t bytes)
     errno = saved_errno;
 }
 
+/* For one write beyond a file's blocks, XFS takes up to twice the file's size in advance, and so
+ * could jump over the whole reserve. Near the reserve, the file gets its blocks in small steps
+ * before the writes arrive, also in replay. If that fails, the write itself reports the cause. */
+static void
+allocate_ahead_on_xfs(int fd, off_t offset, off_t end)
+{
+    static dev_t other_device = 0; /* the last one that had no XFS */
+    const off_t wanted = (end / XFS_STEP_BYTES + 2) * XFS_STEP_BYTES;
+    struct statfs fs;
+    struct statx st; /* after fstat(), newer kernels stamp the next write with an exact time */
+
+    if (statx(fd, "", AT_EMPTY_PATH, STATX_SIZE | STATX_BLOCKS, &st) != 0) {
+        return;
+    }
+    const dev_t device = makedev(st.stx_dev_major, st.stx_dev_minor);
+
+    if (device == other_device || (off_t)st.stx_size >= end ||
+        (off_t)st.stx_blocks * 512 >= wanted || fstatfs(fd, &fs) != 0) {
+        return;
+    }
+    const int64_t reserve =
+        (int64_t)reserve_bytes(fence_reserve_setting, (uint64_t)fs.f_blocks * fs.f_frsize);
+
+    if (fs.f_type != XFS_SUPER_MAGIC) {
+        other_device = device;
+    } else if ((int64_t)fs.f_bavail * fs.f_frsize - 2 * end < RESERVE_LEAN(reserve)) {
+        (void)fallocate(fd, FALLOC_FL_KEEP_SIZE, offset, wanted - offset);
+    }
+}
+
 static inline uint32
 wait_event(void)
 {
@@ -110,6 +145,14 @@ before_write(int fd, off_t offset, int64_t bytes)
             fence_room_work == ROOM_WORK_REWRITES ? ROOM_REWRITES : ROOM_GROWS, fd, offset, bytes);
     } else if (event == WAIT_EVENT_BUFFILE_WRITE) {
         claim(ROOM_SPILLS, fd, offset, bytes);
+    } else {
+        return;
+    }
+    if (offset >= XFS_STEP_BYTES) {
+        const int saved_errno = errno;
+
+        allocate_ahead_on_xfs(fd, offset, offset + bytes);
+        errno = saved_errno;
     }
 }
 

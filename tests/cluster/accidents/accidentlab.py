@@ -156,10 +156,18 @@ class Site:
         if self.file_system == "tmpfs":
             node.exec("mount", "-o", f"remount,size={usage.used + (mb << 20)}", f"{node.dir}/data")
             return
+        self.resize_others(node, lambda size: size + usage.free - (mb << 20))
+
+    def resize_others(self, node, new_size):
         with open(f"{self.disk(node)}/others", "ab") as f:
-            size = f.tell() + usage.free - (mb << 20)
+            size = new_size(f.tell())
             os.posix_fallocate(f.fileno(), f.tell(), max(size - f.tell(), 1))
             f.truncate(size)
+
+    def make_disks_equal(self):
+        most = max(os.path.getsize(f"{self.disk(node)}/others") for node in self.nodes)
+        for node in self.nodes:
+            self.resize_others(node, lambda _: most)
 
     def wait_replayed(self, but=()):
         lsn = self.sql("SELECT pg_current_wal_lsn()")

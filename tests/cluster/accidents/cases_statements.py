@@ -48,6 +48,7 @@ def a_statement_that_does_not_fit_fails_alone(run):
 
 def up_to_the_floor(site):
     several_statements(site)
+    site.make_disks_equal()  # or the primary rightly moves to where room is
     site.table(0)
     site.expect(FULL, copy_of(TOO_MUCH_MB))
     site.expect(FULL, "CREATE INDEX ON big (i) INCLUDE (body, body)")
@@ -64,6 +65,28 @@ def statements_on_ext4(site):
 @situation(has_plain=False, file_system="xfs")
 def statements_on_xfs(site):
     up_to_the_floor(site)
+
+
+def grows_without_advance(site, mb):
+    site.expect("ok", f"INSERT INTO big {rows(mb / 8)}")
+    site.wait_replayed()
+    path = site.sql("SELECT pg_relation_filepath('big')")
+    for node in site.nodes:
+        name = f"{site.disk(node)}/pgdata/{path}"
+        file = os.stat(name)
+        ahead_mb = (file.st_blocks * 512 - file.st_size) >> 20
+        check(ahead_mb < 4, f"on {node.name} the table takes {ahead_mb} MB more than its size")
+        os.truncate(name, file.st_size)  # as XFS trims a file that has rested for five minutes
+
+
+@situation(has_plain=False, file_system="xfs")
+def xfs_gives_no_growing_file_the_reserve_in_advance(site):
+    """Left alone, XFS takes 256 MB for a file that passes 128 MB."""
+    site.sparse_table(0)
+    site.begin(500, 500, 500)
+    grows_without_advance(site, 140)
+    grows_without_advance(site, 0.1)
+    site.check_unharmed()
 
 
 def fails_alone(site, *statements, **where):
