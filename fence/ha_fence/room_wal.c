@@ -42,8 +42,9 @@ static bool has_timer = false;
 static volatile uint64 logged_before = 0;
 static volatile sig_atomic_t is_committing = false;
 static struct room_verdict cancel; /* it fails if the statement was cancelled */
-static double paced_delay = -1;    /* the cost delay that a vacuum was given; -1 = none */
-static double own_delay;           /* the one that it had */
+static bool was_spared = false;
+static double paced_delay = -1; /* the cost delay that a vacuum was given; -1 = none */
+static double own_delay;        /* the one that it had */
 
 /* A vacuum is never stopped. Its WAL is given back, so the vacuum only has to be slow enough. */
 static void
@@ -80,6 +81,9 @@ on_tick(int signum)
 
     if (fence_room_is_vacuum()) {
         pace_vacuum(verdict.room, fence_room_reserve());
+    } else if (verdict.fails && !was_spared &&
+               fence_room_transaction.taken[ROOM_GROWS] > logged / 2) {
+        was_spared = true; /* its next new page fails with disk_full, which PL/pgSQL can catch */
     } else if (verdict.fails) {
         cancel = verdict;
         QueryCancelPending = true;
@@ -125,6 +129,7 @@ fence_room_wal_end(void)
 {
     logged_before = pgWalUsage.wal_bytes;
     is_committing = false;
+    was_spared = false;
     cancel.fails = false;
     if (paced_delay >= 0) {
         COST_DELAY = COST_DELAY == paced_delay ? own_delay : COST_DELAY;
