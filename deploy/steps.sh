@@ -163,11 +163,13 @@ fetch_ca() {
 
 subnets_of() { docker network inspect --format '{{range .IPAM.Config}}{{.Subnet}} {{end}}' "$1" 2>/dev/null || true; }
 
-# Swarm chooses a subnet a moment after it has made the network.
+# Swarm chooses a subnet a moment after it has made the network. When its pool is used up, Swarm only logs that,
+# and tasks on the network never start.
 create_network() {
-    local id subnets until=$((SECONDS + 10))
-    id=$(docker network create --driver overlay "$@") || return
-    until subnets=$(subnets_of "$id"); [[ -n $subnets || ! $id =~ ^[a-z0-9]{25}$ || $SECONDS -ge $until ]]; do
+    local id subnets until=$((SECONDS + 20))
+    id=$(docker network create --driver overlay "$@") || no_answer
+    until subnets=$(subnets_of "$id"); [[ -n $subnets || ! $id =~ ^[a-z0-9]{25}$ ]]; do
+        [ "$SECONDS" -lt "$until" ] || { remove network "$id"; return 1; }
         sleep 0.1
     done
     echo "$subnets"
@@ -176,11 +178,11 @@ create_network() {
 # Makes $1, in the place of `docker stack deploy`. A subnet that overlaps with the members' addresses is kept
 # busy until Swarm has chosen another one.
 make_network() {
-    local busy=()
+    local busy=() lack=''
     mkdir -p "$scratch/network"
     while :; do
         create_network --label "com.docker.stack.namespace=$STACK" "$1" >"$scratch/network/subnets" ||
-            no_answer
+            { lack="no free subnet for the network $1 (docker network prune removes unused networks)"; break; }
         seen=([overlap]='')
         judge "$scratch/network"
         [[ -n ${seen[overlap]} && ${#busy[@]} -lt $NETWORK_TRIES ]] || break
@@ -192,6 +194,7 @@ make_network() {
         create_network --subnet "${seen[overlap]}" "${busy[-1]}" >/dev/null || no_answer
     done
     [ ${#busy[@]} -eq 0 ] || docker network rm "${busy[@]}" >/dev/null
-    [ -z "${seen[overlap]}" ] || die "Swarm has only subnets that overlap with the machines' addresses; allowed: a" \
+    [[ -n $lack || -z ${seen[overlap]} ]] || lack="only subnets that overlap with the machines' addresses"
+    [ -z "$lack" ] || die "Swarm has $lack; allowed: a" \
         "new Swarm with docker swarm init --default-addr-pool 172.30.0.0/16, or another pool that you do not use"
 }

@@ -185,9 +185,10 @@ class Engine:
             other["RepoTags"] += [tagged(name)] * (other is image)
 
     def add_network(self, name, subnet=None, labels=None):
+        subnet = subnet or (self.subnets and self.subnets.pop(0))
         self.state["networks"].append({
             "Id": digest(name)[:25], "Name": name, "Scope": "swarm", "Labels": labels or {},
-            "IPAM": {"Config": [{"Subnet": subnet or self.subnets.pop(0)}]}})
+            "IPAM": {"Config": [{"Subnet": subnet}] if subnet else []}})
         return self.state["networks"][-1]
 
     def add_container(self, env=(), stack="hawser"):
