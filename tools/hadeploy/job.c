@@ -1,11 +1,12 @@
 /*
  * The job `declare` of declare.yml, which tells the agents the file's primary, members and tags.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "tools/hadeploy/deployment.h"
 
-#define FIRST_CLIENT_WITH_JOBS 25 /* that surely knows them in a stack file */
+#define FIRST_DOCKER_WITH_JOBS 25 /* that surely knows them in a stack file */
 #define SECRET_FILE "HA_OPERATOR_SECRET_FILE=/run/secrets/operator_secret"
 
 /* The job has none, so hactl runs in a member's container instead. */
@@ -42,10 +43,20 @@ job_has_declared_primary(const struct deployment *d)
            same(get_or("HA_DECLARATION", "0"), text_at(words, 3));
 }
 
+/* A job of the file joins the stack's network. An older engine lets the task of a removed job run
+ * on, and that task would keep the network from being made anew. */
 bool
 job_is_in_file(const struct deployment *d)
 {
-    return d->has_job && picture_int(d->engine, "client") >= FIRST_CLIENT_WITH_JOBS;
+    EACH(node, d->swarm.nodes)
+    {
+        const long major = strtol(picture_text(node, "Description.Engine.EngineVersion"), NULL, 10);
+
+        if (major > 0 && major < FIRST_DOCKER_WITH_JOBS) {
+            return false;
+        }
+    }
+    return d->has_job && picture_int(d->engine, "client") >= FIRST_DOCKER_WITH_JOBS;
 }
 
 /* --env-add puts all variables into another order, and that alone is a change. */
@@ -74,7 +85,7 @@ add_variables(json_t *words, const json_t *job)
     }
 }
 
-/* For a client that cannot read the job's file. */
+/* For a Docker that cannot use the job's file. */
 void
 job_deploy_apart(const struct deployment *d)
 {

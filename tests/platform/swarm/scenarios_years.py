@@ -25,10 +25,6 @@ def remove_volume(node):
 
 def remove_stack(stack):
     stack.close()
-    # Swarm lets the task of a removed job run on, and its node then keeps the stack's network.
-    for node in stack.lab.nodes:
-        for job in node.docker("ps", "-qf", f"name=/{NAME}_declare").stdout.split():
-            node.docker("kill", job, check=False)
     stack.manager().docker("stack", "rm", NAME, check=False)
     for node in stack.lab.nodes:
         labs.wait_for(f"{node.name} to have nothing of the stack", lambda node=node: (
