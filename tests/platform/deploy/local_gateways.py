@@ -46,6 +46,7 @@ def init_gives_each_database_node_its_own_name():
         swarm.hawser(INIT)
         text = (swarm.dir / "env").read_text()
         check("PGPOOL_LOCAL=3\n" in text and "max_connections=350\n" in text, text)
+        check("PGPOOL_REPLICAS" not in text, "a line without effect is written")
         check("one name" not in swarm.hawser("deploy"), "a name is shared")
         host = "pg-{{slice .Node.ID 2 3}}.hawser-apps"
         spec = swarm.services()["pgpool"]["Spec"]
@@ -97,6 +98,31 @@ def an_existing_stack_moves_over_and_back_only_with_consent():
     return ()
 
 
-CHECKS = (init_gives_each_database_node_its_own_name,
+def a_pool_without_a_subnet_for_the_second_network_is_named():
+    with with_nodes("a", "b", "c") as swarm:
+        swarm.hawser(INIT)
+        del swarm.subnets[1:]
+        swarm.hawser("deploy", "no free subnet")
+        check(not swarm.services(), "tasks wait for a network")
+        swarm.subnets.append("10.0.200.0/24")
+        swarm.hawser("deploy")
+        check(not swarm.subnets, "the network without a subnet was kept")
+    return ()
+
+
+def the_job_joins_no_network_on_engines_that_leave_its_task():
+    for version, has_network in ("20.10.24+dfsg1", False), ("26.1.5", True):
+        with with_nodes("a", "b", "c") as swarm:
+            swarm.state["nodes"][1]["Description"]["Engine"] = {"EngineVersion": version}
+            swarm.hawser(INIT)
+            swarm.hawser("deploy")
+            job = swarm.services()["declare"]["Spec"]["TaskTemplate"]
+            check(bool(job.get("Networks")) == has_network, f"{version}: {job}")
+    return ()
+
+
+CHECKS = (a_pool_without_a_subnet_for_the_second_network_is_named,
+          the_job_joins_no_network_on_engines_that_leave_its_task,
+          init_gives_each_database_node_its_own_name,
           any_stack_has_names_for_a_url_and_a_certificate,
           an_existing_stack_moves_over_and_back_only_with_consent)

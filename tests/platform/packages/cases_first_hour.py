@@ -49,9 +49,9 @@ def step(reader, heading):
     return reader.next_block("").strip()
 
 
-def lines_of_file(reader):
+def lines_of_file(reader, n_own=0):
     lines = read(f"{reader.dir}/deploy/hawser.env").splitlines()
-    check(len(lines) <= 25, f"{len(lines)} lines")
+    check(len(lines) - n_own <= 25, f"init wrote {len(lines) - n_own} lines")
     return dict(line.split("=", 1) for line in lines)
 
 
@@ -84,7 +84,8 @@ def prepare(lab, reader, nas):
     nas.admit(f"{reader.dir}/deploy/backup-key.pub")
     at_a_terminal(reader, init, nas.repository, nas.topic, "")
     written = lines_of_file(reader)
-    check(written.items() >= shipped.starting(3, where="swarm").items(), f"{written}")
+    check(shipped.starting(3, where="swarm").items() - written.items() == {("PGPOOL_REPLICAS", "2")}
+          and "PGPOOL_LOCAL" in written, f"{written}")
     check(read(f"{reader.dir}/deploy/hawser.env.example") == example, "the example is lost")
     check(not os.path.exists(f"{reader.dir}/deploy/backup-key"), "the private key is left")
     copy = os.path.join(lab.nodes[1].dir, "home", "hawser-deploy", "hawser.env")
@@ -265,9 +266,9 @@ def three_commands_give_an_application_a_safe_cluster(run):
 def awkward_swarm(lab, reader):
     first, second, third = lab.nodes
     lab.managers = 1
-    # The first subnet goes to the mesh, and the second one is the machines'.
+    # The first subnet goes to the mesh, and the second one is the machines'. A stack needs two.
     first.docker("swarm", "init", "--advertise-addr", first.ip, "--default-addr-pool",
-                 "10.70.0.0/24", "--default-addr-pool", f"{engines.NET}.0/23")
+                 "10.70.0.0/24", "--default-addr-pool", f"{engines.NET}.0/22")
     for node in second, third:
         lab.join(node)
     sshd.start(lab, *lab.nodes)
@@ -318,7 +319,7 @@ def without_ssh(lab, reader):
         refused(reader, init, "403", "the repository does not work")
         labs.write_private(f"{reader.dir}/key.txt", f"\ufeff{key[0]}\r\n\r\n{key[1]} \r\n")
         check("no failover is possible" in reader.shell(init), "two voters are not named")
-        check(key[1] not in str(lines_of_file(reader)), "the key is in the file")
+        check(key[1] not in str(lines_of_file(reader, n_own=1)), "the key is in the file")
         said = reader.shell("deploy/hawser deploy --wait", seconds=900)
         check("in a drill within" in said and "failover declared" in said, said)
         check("hawser_url_shop" in reader.shell("deploy/hawser app add shop"), "no lines")
