@@ -6,6 +6,7 @@
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 static void
@@ -48,7 +49,9 @@ small_file_read(char *out, size_t size, const char *path_format, ...)
     va_start(args, path_format);
     (void)vsnprintf(path, sizeof path, path_format, args);
     va_end(args);
-    return small_file_read_fd(open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY), out, size);
+    const int nonblock = strcmp(path, "/dev/stdin") == 0 ? 0 : O_NONBLOCK;
+
+    return small_file_read_fd(open(path, O_RDONLY | O_CLOEXEC | nonblock | O_NOCTTY), out, size);
 }
 
 bool

@@ -13,7 +13,7 @@
 #include "base/require.h"
 
 /* Reads the first `size` - 1 bytes at most, and puts a NUL behind them. Returns how many they are,
- * or -1 with "" in `out`. Links are followed; a pipe is not waited for. */
+ * or -1 with "" in `out`. Links are followed; no pipe but /dev/stdin is waited for. */
 ssize_t small_file_read(char *out, size_t size, const char *path_format, ...) HA_PRINTF(3, 4);
 
 /* The same from a descriptor, which it closes. With -1 from a failed open(), errno is kept. */

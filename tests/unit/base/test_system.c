@@ -112,6 +112,27 @@ a_file_is_replaced_without_following_a_link(void **state)
     assert_int_equal(close(dir) + rmdir(path), 0);
 }
 
+static void
+standard_input_is_read_to_its_end_however_slowly_it_comes(void **state)
+{
+    const int own = dup(STDIN_FILENO);
+    int ends[2];
+
+    (void)state;
+    assert_int_equal(pipe(ends), 0);
+    const pid_t writer = fork();
+
+    if (writer == 0) {
+        (void)poll(NULL, 0, 200);
+        _exit(!small_file_write(ends[1], "late", 4));
+    }
+    assert_int_equal(dup2(ends[0], STDIN_FILENO) + close(ends[0]) + close(ends[1]), 0);
+    assert_int_equal(small_file_read(said, sizeof said, "/dev/stdin"), 4);
+    assert_string_equal(said, "late");
+    assert_int_equal(waitpid(writer, NULL, 0), writer);
+    assert_int_equal(dup2(own, STDIN_FILENO) + close(own), 0);
+}
+
 static bool
 has(struct proc_list list, pid_t wanted)
 {
@@ -177,6 +198,7 @@ main(void)
         cmocka_unit_test(a_program_that_hangs_is_killed_with_its_children),
         cmocka_unit_test(a_number_is_digits_alone_and_within_its_limit),
         cmocka_unit_test(a_file_is_replaced_without_following_a_link),
+        cmocka_unit_test(standard_input_is_read_to_its_end_however_slowly_it_comes),
         cmocka_unit_test(a_process_is_found_whatever_its_name),
         cmocka_unit_test(a_timer_is_in_the_beat_once_and_until_it_is_removed),
     };
