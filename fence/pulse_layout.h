@@ -179,7 +179,7 @@ struct pulse {
     uint64_t flushed_lsn;         /* primary; 0 = not one */
     uint64_t replayed_lsn;        /* standby, and a server in crash recovery; so all that follow */
     uint64_t received_lsn;        /* flushed by a WAL receiver; 0 = none since the server started */
-    uint32_t received_timeline;   /* of a WAL receiver that is connected; 0 = none is */
+    uint32_t received_timeline;   /* while connected, or ahead of the replay; else 0 */
     uint32_t replay;              /* enum pulse_replay */
     uint32_t receiver;            /* enum pulse_receiver */
     int32_t receiver_pid;         /* 0 = there is no such process */

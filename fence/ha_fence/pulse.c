@@ -117,8 +117,12 @@ look_at_receiver(struct pulse *p)
     p->received_lsn = WalRcv->flushedUpto;
     state = WalRcv->walRcvState;
     is_connected = p->receiver_pid != 0 && WalRcv->ready_to_display;
-    if (is_connected) { /* else both are of the connection before, or of one that is asked for */
+    /* A timeline that is only asked for does not count. But a position beyond the replay needs its
+     * own timeline: on the replay's, the position could lie behind the fork, and look diverged. */
+    if (is_connected || p->received_lsn > p->replayed_lsn) {
         p->received_timeline = WalRcv->receivedTLI;
+    }
+    if (is_connected) { /* else the host is of the connection before */
         memcpy(p->sender_host, WalRcv->sender_host, sizeof p->sender_host - 1);
     }
     SpinLockRelease(&WalRcv->mutex);

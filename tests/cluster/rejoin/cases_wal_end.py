@@ -104,6 +104,25 @@ def a_standby_with_a_gap_at_the_fork_confirms_no_commit(run):
           "the standby has not closed its gap")
 
 
+@scenario
+def a_standby_that_gets_the_fork_from_the_archive_has_not_diverged(run):
+    """The new timeline's first record ends in the next segment, which the standby then asks for."""
+    lab = cluster(run, has_archive=True)
+    old, *standbys = lab.nodes
+    check(any(arrange(Cell("commit", length=-8), *lab.nodes) for _ in range(5)), "no such end")
+    for n, peer in zip(standbys, reversed(standbys)):
+        n.exec("nft", "add table inet shut; add chain inet shut input { type filter hook input "
+               f"priority 0; ip saddr {peer.ip} tcp dport 5432 reject with tcp reset; }}")
+    logs = {n: Since(n) for n in standbys}
+    old.power_off()
+    new = lab.wait_successor(old)
+    other, = (n for n in standbys if n is not new)
+    logs[other].wait(r'(?s)restored log file "00000002\w{16}"(.*rule=365|(.*refused){4})')
+    new.exec("nft", "delete table inet shut")
+    check(not logs[other].said("not in the cluster's history"), "it is taken for diverged")
+    check(has_commit([other], new, new.sql(INSERT, seconds=20)), "no standby has the commit")
+
+
 def sweep(run, has_archive):
     usual = f"{labs.PG_MAJOR * 100}..{labs.PG_MAJOR * 100 + 51}"
     first, last = map(int, os.environ.get("HAWSER_WAL_END_SEEDS", usual).split(".."))
