@@ -207,7 +207,8 @@ static bool
 is_state_disk_low(uint64_t free_mb, uint64_t total_mb)
 {
     for (int i = 0; i < 5; i++) {
-        struct event e = {.type = EVENT_STATE_DISK, .state_disk = {free_mb << 20, total_mb << 20}};
+        struct event e = {.type = EVENT_STATE_DISK,
+                          .state_disk = {free_mb << 20, total_mb << 20, false}};
 
         agent_give(&lab.nodes[0], &e);
         run(1000);
