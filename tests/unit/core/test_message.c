@@ -37,7 +37,7 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
 
 /* Where a message has grown since: the file of what is written today. */
 static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
-    [MESSAGE_STATUS] = "message_status_22",
+    [MESSAGE_STATUS] = "message_status_23",
     [MESSAGE_LEASE_REQUEST] = "message_lease_request_2",
 };
 
@@ -317,7 +317,7 @@ static void
 every_status_that_was_ever_written_is_read(void **state)
 {
     (void)state;
-    for (unsigned form = 2; form <= 20; form++) {
+    for (unsigned form = 2; form <= 22; form++) {
         struct message got;
         uint8_t bytes[MESSAGE_BYTES_MAX];
         char name[32];
