@@ -91,19 +91,24 @@ has_majority(const struct facts *f)
 
 /* ---- steps ---- */
 
-static struct advice_step *
-add_step(const struct facts *f, enum advice_action action, const char *member)
+static void
+add_step(const struct facts *f, enum advice_action action, const char *member, const char *text)
 {
     REQUIRE(f->out->n_steps < ADVICE_STEPS_MAX, "a piece of advice has few steps");
     struct advice_step *step = &f->out->steps[f->out->n_steps++];
 
     step->action = action;
     step->member = member;
-    return step;
+    SAY(step->text, "%s", text);
 }
 
+/* The text is made first, because its words may depend on the number of earlier steps. */
 #define STEP(f, action, member, ...)                                                               \
-    append(add_step(f, action, member)->text, ADVICE_TEXT_MAX, __VA_ARGS__)
+    do {                                                                                           \
+        char step_text[ADVICE_TEXT_MAX] = "";                                                      \
+        SAY(step_text, __VA_ARGS__);                                                               \
+        add_step(f, action, member, step_text);                                                    \
+    } while (0)
 
 /* A command of hactl. `lead` joins it to the steps before; the first step needs none. */
 static void
