@@ -10,6 +10,7 @@
 #include "store/state/voters.h"
 
 #define DOUBT_MS 3600000 /* nobody calls a standby, so nothing shows that its port is open again */
+#define CONNECT_MS 2000  /* a standby that has just started may still get its stream */
 
 static const struct status *
 fresh_status(const struct core *core, const struct member *m)
@@ -153,6 +154,7 @@ unreachable_find_heir(const struct core *core, const char *address)
         const struct status *st = fresh_status(core, m);
 
         if (st != NULL && st->pg.run == PG_RUN_UP && waits_for_primary(core, m, st) &&
+            mono_sub(core->now, core->unreachable.standbys[m - s->members].since) > CONNECT_MS &&
             (address == NULL || strcmp(address, m->address) == 0) &&
             admission_wants_voter(s, m->address) && loses_nothing(core, st) &&
             (heir == NULL || candidate_has_more(&st->pg, &heir->pg))) {
