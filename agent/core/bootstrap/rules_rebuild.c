@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "agent/core/bootstrap/rules_survey.h"
+#include "agent/core/membership/links.h"
 #include "agent/core/replication/candidate.h"
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/replication/sound.h"
@@ -471,6 +472,10 @@ rebuild_step(
             "INV-7: a rebuild is for the stopped data of a standby");
     if (primary == NULL || !rebuild_sees_primary(core)) {
         core_explain(core, fx, RULE_NO_SOURCE, "a primary", why);
+        /* Only a try shows that the primary's port is closed too (unreachable.h). */
+        if (primary != NULL && links_is_only_heard_by_others(core, core->state.holder)) {
+            (void)survey_allows(core, fx, primary);
+        }
     } else if (lacks_sound_source(core, rung)) {
         core_explain(core, fx, RULE_NO_SOURCE, "a sound primary", why);
         rewind_again_later(core);

@@ -84,6 +84,27 @@ links_is_deaf(const struct core *core, const struct status *status)
 }
 
 bool
+links_is_only_heard_by_others(const struct core *core, uint64_t id)
+{
+    const struct state *s = &core->state;
+    const struct peer_view *p = core_peer(core, id);
+
+    if (id == core->durable.id ||
+        mono_sub(core->now, p != NULL && p->is_heard ? p->heard_at : core->started_at) <
+            BROKEN_MS) {
+        return false;
+    }
+    for (const struct member *m = s->members; m < s->members + state_slots(s); m++) {
+        const struct status *st = heard_status(core, m);
+
+        if (st != NULL && tells_links(core, st) && (st->hears & sync_bit(s, id)) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool
 links_are_too_few(const struct core *core)
 {
     const struct mono since = core->links.too_few_since;

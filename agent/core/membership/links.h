@@ -22,6 +22,9 @@ uint64_t links_of(const struct core *core, const struct status *status);
 /* The sender of `status` says that it does not hear this voter. */
 bool links_is_deaf(const struct core *core, const struct status *status);
 
+/* This member has long not heard that voter, and another one hears it. */
+bool links_is_only_heard_by_others(const struct core *core, uint64_t id);
+
 /* For some time this member has had too few links to be granted a lease. */
 bool links_are_too_few(const struct core *core);
 
