@@ -50,6 +50,15 @@ speak_level_1(void)
 #endif
 }
 
+static const struct scrub_facts SCRUB = {.passed_s = 88,
+                                         .done_bytes = 89,
+                                         .total_bytes = 90,
+                                         .orphan_bytes = 91,
+                                         .lacks_checksums = true,
+                                         .has_read_cache = true,
+                                         .awaits_checkpoint = true,
+                                         .failure = "it lags"};
+
 static struct status
 a_status(void)
 {
@@ -145,14 +154,7 @@ a_status(void)
                              .reset_lsn = 86,
                              .n_slots_uncopied = 87,
                              .damage = "invalid block 3 of base/5/16384",
-                             .scrub = {.passed_s = 88,
-                                       .done_bytes = 89,
-                                       .total_bytes = 90,
-                                       .orphan_bytes = 91,
-                                       .lacks_checksums = true,
-                                       .has_read_cache = true,
-                                       .awaits_checkpoint = true,
-                                       .failure = "it lags"},
+                             .scrub = SCRUB,
                              .unarchived = {.lsn = 42, .timeline = 43},
                              .settings = {.version = 44,
                                           .is_read = true,
