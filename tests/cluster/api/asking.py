@@ -18,7 +18,7 @@ ENVIRONMENT = {"STACK": SCOPE, "HA_HTTP_OPERATORS": "ansible, alice@example.org"
 
 def roles(lab):
     """The primary, and the two standbys."""
-    primary = lab.primary()
+    primary = lab.wait_primary()
     return (primary, *(n for n in lab.nodes if n is not primary))
 
 
