@@ -182,7 +182,7 @@ make_network() {
     mkdir -p "$scratch/network"
     while :; do
         create_network --label "com.docker.stack.namespace=$STACK" "$1" >"$scratch/network/subnets" ||
-            { lack="no free subnet for the network $1 (docker network prune removes unused networks)"; break; }
+            { lack="no free subnet for the network $1 (removing an overlay network frees one)"; break; }
         seen=([overlap]='')
         judge "$scratch/network"
         [[ -n ${seen[overlap]} && ${#busy[@]} -lt $NETWORK_TRIES ]] || break
