@@ -124,7 +124,7 @@ verb_list_members(struct deployment *d)
 }
 
 /* The owner's own number of gateways stays, and an own certificate lacks their names. Returns how
- * many local gateways there will be. */
+ * many gateways there will be. */
 static unsigned
 put_local_gateways(const struct deployment *d)
 {
@@ -136,7 +136,7 @@ put_local_gateways(const struct deployment *d)
     }
     if (n < 2 || !names_contain(d->gateways, "pgpool") ||
         count(listed("PGPOOL_LOCAL PGPOOL_REPLICAS PGPOOL_DEPLOY_MODE HA_TLS_DIR")) > 0) {
-        return local_is_on(d) ? n : 0;
+        return local_is_on(d) ? n : 2;
     }
     put_line("PGPOOL_LOCAL", format("%d", local_choose_position(d)));
     return n;
@@ -150,19 +150,17 @@ verb_first_settings(struct deployment *d)
     const long long megabytes = least_memory(d) >> 20;
     const int sessions = megabytes >= 3500 ? 100 : megabytes >= 1750 ? 50 : 32;
     const bool has_retention = *fact(d->extras, "PGBACKREST_REPO1_RETENTION_FULL") != '\0';
-    const unsigned n_local = put_local_gateways(d);
 
     put_line("HA_FAILOVER", get("failover"));
     for (char **line = lines_of(part("starting-settings")->text); *line != NULL; line++) {
         char **row = items(*line);
 
         if (count(*line) > FEWER_VOTERS && names_contain("all swarm", row[0]) &&
-            !same(row[shape], "-") && !(has_retention && same(row[1], "HA_BACKUP_KEEP")) &&
-            !(n_local > 0 && same(row[1], "PGPOOL_REPLICAS"))) {
+            !same(row[shape], "-") && !(has_retention && same(row[1], "HA_BACKUP_KEEP"))) {
             put_line(row[1], row[shape]);
         }
     }
-    const int connections = (int)connections_needed(n_local > 0 ? n_local : 2, (unsigned)sessions);
+    const int connections = (int)connections_needed(put_local_gateways(d), (unsigned)sessions);
 
     put_line("PGPOOL_NUM_INIT_CHILDREN", format("%d", sessions));
     /* Others still get in when only one gateway is left, and the servers have room for all. */

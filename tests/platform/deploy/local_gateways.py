@@ -46,7 +46,7 @@ def init_gives_each_database_node_its_own_name():
         swarm.hawser(INIT)
         text = (swarm.dir / "env").read_text()
         check("PGPOOL_LOCAL=3\n" in text and "max_connections=350\n" in text, text)
-        check("PGPOOL_REPLICAS" not in text, "a line without effect is written")
+        check("PGPOOL_REPLICAS=2\n" in text, "HAProxy, or PGPOOL_LOCAL=off, would get one gateway")
         check("one name" not in swarm.hawser("deploy"), "a name is shared")
         host = "pg-{{slice .Node.ID 2 3}}.hawser-apps"
         spec = swarm.services()["pgpool"]["Spec"]

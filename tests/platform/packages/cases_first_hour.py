@@ -84,8 +84,7 @@ def prepare(lab, reader, nas):
     nas.admit(f"{reader.dir}/deploy/backup-key.pub")
     at_a_terminal(reader, init, nas.repository, nas.topic, "")
     written = lines_of_file(reader)
-    check(shipped.starting(3, where="swarm").items() - written.items() == {("PGPOOL_REPLICAS", "2")}
-          and "PGPOOL_LOCAL" in written, f"{written}")
+    check(written.items() >= shipped.starting(3, where="swarm").items(), f"{written}")
     check(read(f"{reader.dir}/deploy/hawser.env.example") == example, "the example is lost")
     check(not os.path.exists(f"{reader.dir}/deploy/backup-key"), "the private key is left")
     copy = os.path.join(lab.nodes[1].dir, "home", "hawser-deploy", "hawser.env")
