@@ -164,6 +164,9 @@ void operator_switch_over(struct sim_node *at, const struct sim_node *to);
 void operator_type_advice(struct sim *sim);
 /* Commits wait although a majority is up, and the status asks to start a member. */
 bool operator_misses_standby(struct sim *sim);
+/* A declared primary with the tag nofailover is two orders that exclude each other. True when the
+ * person has taken the tag back, as the waiting switchover advises. Call before operator_look(). */
+bool operator_untag_declared(struct sim *sim, const struct person *person);
 /* Reads the status. Returns a rule that has asked for a person for 30 s, or 0; with `may_act` it
  * has done what that rule says. */
 uint16_t operator_look(struct sim *sim, struct person *person, bool may_act);

@@ -130,6 +130,7 @@ settle(struct sim *sim, struct result *r)
 
     while (has_time_left(sim, helped_at, &person.of_cluster) &&
            sim_run(sim, sim->now + 100 * SIM_MS)) {
+        const bool is_untagged = operator_untag_declared(sim, &person);
         const uint16_t rule = operator_look(sim, &person, is_helped);
         const bool has_committed = sim->n_acks != n_acks;
 
@@ -139,7 +140,7 @@ settle(struct sim *sim, struct result *r)
             r->is_waiting = true;
             return;
         }
-        if ((rule != 0 && is_helped && ++n_helps <= HELPS_MAX) ||
+        if ((rule != 0 && is_helped && ++n_helps <= HELPS_MAX) || is_untagged ||
             ((has_committed || operator_misses_standby(sim)) && lasting_bring_back(sim))) {
             helped_at = sim->now;
             r->is_helped = n_helps != 0;

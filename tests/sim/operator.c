@@ -151,14 +151,22 @@ advises(uint16_t rule, const char *words)
     return strcasestr(rule_to_do(rule), words) != NULL;
 }
 
+static bool
+remove_tag(struct sim_node *n)
+{
+    if (!n->is_on || !n->config.is_nofailover) {
+        return false;
+    }
+    n->config.is_nofailover = false;
+    faults_stop_softly(n);
+    return true;
+}
+
 static void
 remove_tags(struct sim *sim)
 {
     for (struct sim_node *n = sim->nodes; n < sim->nodes + sim->n; n++) {
-        if (n->is_on && n->config.is_nofailover) {
-            n->config.is_nofailover = false;
-            faults_stop_softly(n);
-        }
+        (void)remove_tag(n);
     }
 }
 
@@ -279,6 +287,19 @@ operator_misses_standby(struct sim *sim)
 
     return picture.leader != NULL && standstill_do_commits_wait(&picture.leader->status) &&
            advice.n_steps > 0 && (advice.steps[0].action == ACTION_START || is_of_older_level);
+}
+
+bool
+operator_untag_declared(struct sim *sim, const struct person *person)
+{
+    const struct sim_node *governor = find_governor(sim);
+    const struct standing *shown = &person->of_cluster;
+
+    if (governor == NULL || shown->rule != RULE_SWITCHOVER_WAITS ||
+        sim->now - shown->since < PATIENCE_US || !advises(shown->rule, "`hactl tags`")) {
+        return false;
+    }
+    return remove_tag(sim_node_at(sim, governor->core.state.declaration.primary));
 }
 
 /* False for a rule that waits for something else than this member. */

@@ -222,7 +222,17 @@ find_due_switchover(const struct finder *f)
                                   "The declared primary is %s, and %s serves",
                                   s->declaration.primary,
                                   p->leader->address);
+    const struct picture_member *declared = picture_member_at(p, s->declaration.primary);
 
+    if (declared != NULL && declared->is_fresh && declared->status.is_nofailover &&
+        !declared->status.pg.rejects_clients) {
+        finding_advise(finding,
+                       "A tag (nofailover, delay or upstream) or HA_NOFAILOVER keeps the declared "
+                       "primary from taking over. Remove it (`hactl tags unset NODE TAG`), or "
+                       "deploy another PRIMARY_IP. To see the tags:",
+                       "hactl tags");
+        return;
+    }
     finding_advise(finding,
                    "Start the declared primary if it is off. To keep the one that serves, make it "
                    "the PRIMARY_IP in hawser.env (or compose.yml), put the other among "

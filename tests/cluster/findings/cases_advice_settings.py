@@ -84,6 +84,19 @@ def advice_on_deployments_and_waits_ends_their_findings(run):
 
 
 @scenario
+def advice_on_a_tagged_declared_primary_ends_its_wait(run):
+    lab = run.cluster(nodes=2, lease_ms=6000, failover="declared")
+    n2 = lab.nodes[1]
+    lab.hactl("tags", "set", n2.name, "nofailover=true", check=True)
+    labs.wait_for("the tag", lambda: "tagged nofailover" in lab.hactl("plan", n2.name).stdout)
+    lab.hactl("declare", n2.name, "--timeout", "3")
+    follow(lab, "switchover_waits", seconds=120,
+           after=asks_for("hactl tags unset", paste, lab, f"hactl tags unset {n2.name} nofailover"))
+    labs.wait_for("the switchover", lambda: lab.primary() is n2)
+    clusters.wait_settled(lab)
+
+
+@scenario
 def a_member_whose_disk_hangs_catches_up_with_the_declaration(run):
     if not disks.are_available():
         raise Skip("there are no loop devices")
