@@ -107,16 +107,16 @@ edit_to_keep(const json_t *status)
 {
     const char *head = picture_head(status);
     const char *name = picture_text(picture_member(status, head), "name");
-    const char *others = "";
+    const char *replicas = "";
 
     if (is_set("POSTGRES_PRIMARY_NODE")) {
         return format("set POSTGRES_PRIMARY_NODE=%s", *name != '\0' ? name : head);
     }
     for (char **a = items(format("%s %s", get("PRIMARY_IP"), get("REPLICAS_IP"))); *a != NULL;
          a++) {
-        others = same(*a, head) ? others : with(others, ",", *a);
+        replicas = same(*a, head) ? replicas : with(replicas, ",", *a);
     }
-    return format("set PRIMARY_IP=%s and REPLICAS_IP=%s", head, others);
+    return format("set PRIMARY_IP=%s and REPLICAS_IP=%s", head, replicas);
 }
 
 static bool

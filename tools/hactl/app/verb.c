@@ -42,7 +42,7 @@ choose(const struct options *o)
 }
 
 static void
-begin(struct app *app, const json_t *picture, action_fn *action)
+begin(struct app *app, const json_t *picture, action_fn action)
 {
     const char *name = app->name;
 

@@ -69,9 +69,9 @@ session_slot_is_due(const struct session_slot *slot, bool is_pausing, int64_t no
 static inline void
 admission_page_change(struct admission_page *page, struct table_change change)
 {
-    const bool has_moved = table_apply(&page->table, change);
+    const bool is_changed = table_apply(&page->table, change);
 
-    for (uint32_t i = 0; has_moved && i < page->n_slots; i++) {
+    for (uint32_t i = 0; is_changed && i < page->n_slots; i++) {
         const int32_t pid = page->slots[i].pid;
 
         if (pid > 0) {
