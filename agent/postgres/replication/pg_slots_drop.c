@@ -60,13 +60,41 @@ on_done(void *data, const struct pg_answer *answer)
     pg_session_reset(drop->session);
 }
 
+/* Up to max_wal_size may be written before a checkpoint has freed anything. Within that size the
+ * server would also keep the files for reuse, so the disk would gain nothing. */
+static bool
+find_surplus(struct slots_drop *drop)
+{
+    const struct postgres *pg = drop->pg;
+    const struct pg_wal_terms *terms = &pg->adopted->wal;
+    const uint64_t anyway =
+        terms->keep_bytes > terms->max_bytes ? terms->keep_bytes : terms->max_bytes;
+    const uint64_t lsn = pg->facts.is_in_recovery ? pg->facts.replay_lsn : pg->facts.lsn;
+    const uint64_t archive_lsn = pg_archive_kept_lsn(pg);
+
+    return lsn > anyway && pg_settings_gives_up_slots(pg) &&
+           surplus_free_bytes(pg) <
+               terms->max_bytes + RESERVES * pg->config.disk_reserve + pg_lean_reserve_bytes(pg) &&
+           surplus_find(
+               pg, archive_lsn < lsn - anyway ? archive_lsn : lsn - anyway, &drop->surplus);
+}
+
+/* The agent learns of ALTER SYSTEM only at a later look, and a dropped slot is gone for good. */
+static bool
+confirm_surplus(struct slots_drop *drop)
+{
+    pg_adopt_read_wal(drop->pg);
+    return find_surplus(drop);
+}
+
 static void
 on_blamed(void *data, const struct pg_answer *answer)
 {
     struct slots_drop *drop = data;
     struct postgres *pg = drop->pg;
     const uint64_t blamed_lsn = drop->surplus.blamed_lsn;
-    const bool has_rows = answer->rc == HA_OK && answer->n_rows > 0 && pg->facts.lsn > blamed_lsn;
+    const bool has_rows = answer->rc == HA_OK && answer->n_rows > 0 && pg->facts.lsn > blamed_lsn &&
+                          confirm_surplus(drop);
     struct pg_text sql = {0};
     char lsn[LSN_TEXT_MAX];
     bool needs_cap = false;
@@ -88,25 +116,6 @@ on_blamed(void *data, const struct pg_answer *answer)
         (void)pg_session_ask(drop->session, sql.data, TIMEOUT_MS, on_done, drop);
         pg_text_free(&sql);
     }
-}
-
-/* Up to max_wal_size may be written before a checkpoint has freed anything. Within that size the
- * server would also keep the files for reuse, so the disk would gain nothing. */
-static bool
-find_surplus(struct slots_drop *drop)
-{
-    const struct postgres *pg = drop->pg;
-    const struct pg_wal_terms *terms = &pg->adopted->wal;
-    const uint64_t anyway =
-        terms->keep_bytes > terms->max_bytes ? terms->keep_bytes : terms->max_bytes;
-    const uint64_t lsn = pg->facts.is_in_recovery ? pg->facts.replay_lsn : pg->facts.lsn;
-    const uint64_t archive_lsn = pg_archive_kept_lsn(pg);
-
-    return lsn > anyway && pg_settings_gives_up_slots(pg) &&
-           surplus_free_bytes(pg) <
-               terms->max_bytes + RESERVES * pg->config.disk_reserve + pg_lean_reserve_bytes(pg) &&
-           surplus_find(
-               pg, archive_lsn < lsn - anyway ? archive_lsn : lsn - anyway, &drop->surplus);
 }
 
 void

@@ -68,6 +68,24 @@ def a_slot_stays_beside_a_failing_archive_and_under_a_limit_of_its_user(run):
 
 
 @scenario
+def a_limit_that_is_set_in_the_last_moment_keeps_the_slot(run):
+    """A lock keeps the agent between its look at the disk and its list of the slots to drop."""
+    lab, disk = cluster(run, settings="|max_prepared_transactions=1")
+    n1 = lab.nodes[0]
+    n1.sql("SELECT pg_create_physical_replication_slot('mine', true)")
+    write_wal(n1, 18)
+    n1.sql("BEGIN", "ALTER VIEW pg_replication_slots RESET (security_barrier)",
+           "PREPARE TRANSACTION 'held'")
+    leave_free(disk, 100)
+    wait_for("the agent to ask for the slots behind a position", lambda: n1.sql(
+        "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
+        " AND query ~ 'WHERE restart_lsn'"), every=0.05)
+    n1.sql("ALTER SYSTEM SET max_slot_wal_keep_size = -1", "SELECT pg_reload_conf()",
+           "ROLLBACK PREPARED 'held'")
+    check_stays(n1, "mine")
+
+
+@scenario
 def a_standby_gives_up_its_copy_and_the_primary_a_slot_that_is_in_use(run):
     lab = run.cluster(nodes=2, start=False, lease_ms=6000, failover="declared", env={
         "POSTGRESQL_CONF": f"{WAL_SIZES}|wal_sender_timeout=0"})
