@@ -559,23 +559,28 @@ def a_login_that_fails_at_pgpool_names_its_cause(_run, lab):
 
 @sharing
 def a_warning_during_a_login_locks_nobody_out_of_pgpool(_run, lab):
-    """After a change of the C library, every login to a database gets one about its collation."""
+    """After a change of the C library, every login to a database gets one about its collation. The
+    version is wrong only for these logins, because a standby that notices it gets no reads."""
+    def record_version(version):
+        lab.nodes[0].sql(
+            f"UPDATE pg_database SET datcollversion = {version} WHERE datname = 'warning'")
+        wait_replayed(lab)
+
     lab.nodes[0].sql("CREATE ROLE warned LOGIN PASSWORD 'x'",
                      "ALTER ROLE warned SET default_text_search_config = 'nowhere.none'",
                      f"ALTER ROLE warned SET role = '{'r' * 63}'",
-                     "CREATE DATABASE warning TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE en",
-                     "UPDATE pg_database SET datcollversion = repeat('9', 5000)"
-                     " WHERE datname = 'warning'")
+                     "CREATE DATABASE warning TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE en")
     users = users_file(lab, "warned", "warned:x\n")
-    wait_replayed(lab)
     for balance in "", "on":
         g = gateway(lab, PGPOOL_LOAD_BALANCE=balance, PGPOOL_USERS_FILE=users)
+        record_version("repeat('9', 5000)")
         for login, database, mode in ((("warned", "x"), "postgres", "require"),
                                       (("warned", "x"), "warning", "disable"),
                                       (SUPERUSER, "warning", "require")):
             said = ask(g, "DO $$ BEGIN RAISE WARNING 'later'; END $$; SELECT current_user",
                        login, database, sslmode=mode)
             check(said.split() == [login[0], "WARNING:", "later"], said)
+        record_version("pg_database_collation_actual_version(oid)")
     lab.nodes[0].sql("DROP DATABASE warning (FORCE)")
 
 
