@@ -107,6 +107,17 @@ yields_to_successor(const struct core *core)
     return upstream(core) == NULL;
 }
 
+/* The governor does not wait for the WAL of a member whose rule asks for an operator. So such a
+ * rule outlasts the reign only if the same trouble keeps a standby from starting. */
+static void
+forget_trouble_of_primary(struct core *core, struct effect_list *fx)
+{
+    if (rule_waits_for_operator(core->rule) && core->pg.data != PG_DATA_DAMAGED &&
+        core->server.start_failures < START_FAILURES_MAX) {
+        core_explain(core, fx, RULE_PRIMARY_ENDED);
+    }
+}
+
 /* The control file of a server that crashed does not say where its WAL ends. */
 static enum rejoin_verdict
 judge(const struct core *core, const char **why)
@@ -130,6 +141,7 @@ standby_stopped(struct core *core, struct effect_list *fx)
     const char *why = "";
 
     if (yields_to_successor(core)) {
+        forget_trouble_of_primary(core, fx);
         return;
     }
     if (core->pg.data == PG_DATA_EMPTY) {
