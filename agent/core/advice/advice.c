@@ -19,6 +19,8 @@
 
 #define LIST_MAX (HA_FIRST_SLOTS * 40)
 #define AND_THEN " && "
+/* An agent does not look at unreadable data again, because the directory may be half restored. */
+#define AND_RESTART ", and restart its agent"
 
 static const struct {
     const char *code;
@@ -385,7 +387,9 @@ advise_holder(const struct facts *f, bool is_restoring)
     } else if (is_restoring) {
         STEP(f, ACTION_WAIT, NULL, "Wait: a restore takes as long as its data need");
     } else if (repair != NULL && f->successor == NULL) {
-        STEP(f, ACTION_REPAIR, f->holder->address, "%s %s", repair, f->holder->address);
+        const char *then = rule == RULE_PRIMARY_DATA_UNREADABLE ? AND_RESTART : "";
+
+        STEP(f, ACTION_REPAIR, f->holder->address, "%s %s%s", repair, f->holder->address, then);
     } else if (repair != NULL) {
         if (fails_to_start) {
             STEP(f, ACTION_REPAIR, f->holder->address, "Fix that");
@@ -419,7 +423,7 @@ advise_first(const struct facts *f)
         STEP(f,
              ACTION_REPAIR,
              declared,
-             "Restore the data directory of %s, or move it away",
+             "Restore the data directory of %s or move it away" AND_RESTART,
              declared);
     } else if (f->rule == RULE_DATA_OUTSIDE_PGDATA) {
         STEP(f,

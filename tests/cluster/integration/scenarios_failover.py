@@ -259,6 +259,21 @@ def the_status_says_how_to_have_a_primary_again(run):
 
 
 @scenario
+def a_lone_primary_returns_by_the_steps_for_unreadable_data(run):
+    lab = run.cluster(nodes=1)
+    n1, = lab.nodes
+    control, server = f"{n1.pgdata}/global/pg_control", n1.postmaster()
+    os.rename(control, f"{control}.away")
+    server.kill()
+    labs.wait_for("the advice", lambda: "Restore the data" in lab.hactl("status").stdout, every=0.3)
+    os.rename(f"{control}.away", control)
+    if "restart its agent" in " ".join(lab.hactl("status").stdout.split()):
+        n1.stop_agent()
+        n1.start()
+    lab.wait_primary(n1, seconds=20)
+
+
+@scenario
 def the_declared_successor_fetches_what_it_lacks(run):
     """The declared one lags behind another standby when the primary dies: it fetches first."""
     lab = run.cluster(failover="declared")
