@@ -160,7 +160,9 @@ on_state(void *data, const struct state *state, uint64_t index)
     e.state.index = index;
     agent_certificates_follow_level(agent, state); /* before the step connects to anybody */
     agent_event(agent, &e);
-    agent_remember_state(agent, state, index);
+    if (index >= agent->core.state_index) { /* after a start, Raft shows its older snapshot */
+        agent_remember_state(agent, state, index);
+    }
     cluster_file_follow(agent);
     agent_document_follow(agent);
     agent->n_shunned = admission_count_expelled(state) > 0 ? SIZE_MAX : 0; /* to be counted */

@@ -1,4 +1,5 @@
 """The emergency command ends with writes, and a script that repeats itself agrees to nothing."""
+import glob
 import subprocess
 
 from clusters import labs, wait_settled
@@ -64,6 +65,32 @@ def the_last_standby_takes_writes_until_quorum_returns(run):
         node.start()
         wait_mode_is_back(n3, "quorum")
     check(wait_settled(lab) is n3, "a member that has returned is the primary")
+
+
+@scenario
+def a_member_that_is_left_alone_forgets_nothing_at_its_restarts(run):
+    """At each start Raft shows its snapshot, and without a leader nothing newer."""
+    lab = new_installation(run)
+    _, n2, n3 = lab.nodes
+
+    def has_snapshot():
+        for verb in ("pause", "resume") * 10:
+            lab.hactl(verb, check=True)
+        return glob.glob(f"{n3.full_env()['HA_STATE_DIR']}/**/snapshot", recursive=True)
+    labs.wait_for("a snapshot", has_snapshot, 120, every=0)
+    lab.hactl("switchover", n2.name, check=True)
+    lab.wait_primary(n2)
+    wait_settled(lab)
+    reign = n3.status()["reign"]
+    labs.let_pass(1)  # the state reaches the disk
+    for node in lab.nodes:
+        node.power_off()
+    for _ in range(2):
+        n3.start()
+        known = labs.wait_for("its status", n3.status)["reign"]
+        check(known == reign, f"it knows the reign {known}, and has known {reign}")
+        labs.let_pass(2)
+        n3.stop_agent()
 
 
 @scenario

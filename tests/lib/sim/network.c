@@ -189,6 +189,9 @@ on_state(void *data, const struct state *state, uint64_t index)
     e.state.state = state;
     e.state.index = index;
     agent_give(n, &e);
+    if (index < n->core.state_index) { /* as events.c of the shell */
+        return;
+    }
     n->cache = *state;
     n->cache_index = index;
     if (!n->is_cache_due) {
