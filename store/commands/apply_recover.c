@@ -73,8 +73,7 @@ static bool
 may_lead(const struct state *s, const struct member *survivor)
 {
     return kind_has_database(survivor->kind) &&
-           (declaration_may_lead(&s->declaration, survivor->address) ||
-            declaration_lists_reader(&s->declaration, survivor->address));
+           declaration_lists_database(&s->declaration, survivor->address);
 }
 
 /* Where the voters are as many as can be, the declared primary makes room. */

@@ -64,6 +64,12 @@ declaration_lists_reader(const struct declaration *d, const char *address)
 }
 
 bool
+declaration_lists_database(const struct declaration *d, const char *address)
+{
+    return declaration_may_lead(d, address) || declaration_lists_reader(d, address);
+}
+
+bool
 declaration_fits_level(const struct declaration *d, uint8_t level)
 {
     return level >= LEVEL_LIFE || declaration_count_voters(d) == d->n_members;

@@ -34,6 +34,9 @@ size_t declaration_count_voters(const struct declaration *d);
 /* It lists that address as a reader's. */
 bool declaration_lists_reader(const struct declaration *d, const char *address);
 
+/* With a vote or as a reader: a force can make that member the primary. */
+bool declaration_lists_database(const struct declaration *d, const char *address);
+
 /* False where it has readers and that level has none. */
 bool declaration_fits_level(const struct declaration *d, uint8_t level);
 

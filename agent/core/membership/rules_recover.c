@@ -172,8 +172,7 @@ refusal(const struct core *core, const struct event *event, struct err *err)
     if (is_failover && core->config.kind != MEMBER_DATABASE) {
         return reason_refuse(err, REASON_NO_DATABASE, "a witness cannot be the primary");
     }
-    if (is_failover && !declaration_may_lead(&s->declaration, core->config.address) &&
-        !declaration_lists_reader(&s->declaration, core->config.address)) {
+    if (is_failover && !declaration_lists_database(&s->declaration, core->config.address)) {
         return reason_refuse(
             err, REASON_NOT_ELIGIBLE, "this member is not declared, or as a witness");
     }
@@ -243,6 +242,30 @@ finish(struct core *core, struct effect_list *fx, int rc, enum reason reason, co
     }
 }
 
+/* Alone, Raft commits entries that refusal() has not seen. If one of them unlists this member, the
+ * force must still end, because no second one can begin before that. */
+static bool
+is_failover_barred(const struct core *core)
+{
+    return core->durable.is_failover &&
+           !declaration_lists_database(&core->state.declaration, core->config.address);
+}
+
+static void
+answer_forced(struct core *core, struct effect_list *fx)
+{
+    if (is_failover_barred(core)) {
+        finish(core,
+               fx,
+               HA_EREFUSED,
+               REASON_NOT_ELIGIBLE,
+               "this member goes on alone, but its log had a list of members without it: "
+               "declare it as a member and as the primary");
+    } else {
+        finish(core, fx, HA_OK, REASON_NONE, "done");
+    }
+}
+
 static void
 propose(struct core *core, struct effect_list *fx)
 {
@@ -252,7 +275,7 @@ propose(struct core *core, struct effect_list *fx)
     c.recover.era = core->durable.era;
     c.recover.survivor = core->durable.id;
     c.recover.wall_ms = core->wall_ms;
-    c.recover.is_failover = core->durable.is_failover;
+    c.recover.is_failover = core->durable.is_failover && !is_failover_barred(core);
     c.recover.n_dead = core->durable.n_dead;
     memcpy(c.recover.dead, core->durable.dead, sizeof c.recover.dead);
     (void)effect_propose(core, fx, &c);
@@ -283,7 +306,7 @@ rules_recover(struct core *core, struct effect_list *fx)
         return;
     }
     if (core->state.era == core->durable.era) {
-        finish(core, fx, HA_OK, REASON_NONE, "done");
+        answer_forced(core, fx);
         return;
     }
     if (core->is_raft_started &&

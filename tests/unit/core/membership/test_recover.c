@@ -196,6 +196,27 @@ the_disk_knows_first_then_raft_begins_alone_then_the_log_says_it(void **state)
     assert_int_equal(core.durable.n_dead, 0);
 }
 
+/* Alone, Raft commits the whole log, also a list of members that the survivor had not applied. */
+static void
+a_force_ends_although_the_log_unlists_the_survivor(void **state)
+{
+    (void)state;
+    begin();
+    recover_on_request(&core, &fx, &force);
+    core.durable_saved = core.durable;
+    rules_recover(&core, &fx);
+    SCENE_TEXT(core.state.declaration.members[N3].address, "10.0.0.77");
+    core.raft.is_ready = true;
+    rules_recover(&core, &fx);
+    assert_int_equal(apply_command(&core.state, &the(EFFECT_PROPOSE)->propose), HA_OK);
+    assert_string_equal(core.state.declaration.primary, SCENE_IPS[N1]);
+    fx.n = 0;
+    rules_recover(&core, &fx);
+    assert_false(core.durable.is_recovering);
+    assert_int_equal(the(EFFECT_REPLY)->reply.rc, HA_EREFUSED);
+    assert_int_equal(the(EFFECT_REPLY)->reply.reason, REASON_NOT_ELIGIBLE);
+}
+
 /* The power went between the log's record and the disk's: "recovering" is all that it remembers. */
 static void
 what_the_log_has_is_not_forced_again(void **state)
@@ -499,6 +520,7 @@ main(void)
         cmocka_unit_test(it_is_refused_while_anything_says_that_it_is_wrong),
         cmocka_unit_test(one_that_lost_its_directory_is_dead_although_its_agent_speaks),
         cmocka_unit_test(the_disk_knows_first_then_raft_begins_alone_then_the_log_says_it),
+        cmocka_unit_test(a_force_ends_although_the_log_unlists_the_survivor),
         cmocka_unit_test(what_the_log_has_is_not_forced_again),
         cmocka_unit_test(the_operators_word_frees_no_promise),
         cmocka_unit_test(whoever_was_left_behind_stops_at_once_and_copies_anew),
