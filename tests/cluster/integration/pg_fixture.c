@@ -239,15 +239,17 @@ node_wait(struct node *node, bool (*is_true)(struct node *node), const char *wha
 {
     const double deadline = now_ms() + DEADLINE_MS;
     uv_timer_t tick;
+    bool is_met;
 
     (void)uv_timer_init(node->loop, &tick);
     (void)uv_timer_start(&tick, on_tick, 50, 50);
     while (!is_true(node) && now_ms() < deadline) {
         (void)uv_run(node->loop, UV_RUN_ONCE);
     }
+    is_met = is_true(node); /* the turn that closes the timer may bring newer facts */
     uv_close((uv_handle_t *)&tick, NULL);
     (void)uv_run(node->loop, UV_RUN_NOWAIT);
-    if (!is_true(node)) {
+    if (!is_met) {
         /* cmocka cuts its messages at 1 kB. */
         (void)fprintf(
             stderr,
