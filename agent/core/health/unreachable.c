@@ -154,6 +154,7 @@ unreachable_find_heir(const struct core *core, const char *address)
         const struct status *st = fresh_status(core, m);
 
         if (st != NULL && st->pg.run == PG_RUN_UP && waits_for_primary(core, m, st) &&
+            st->raft_leader != 0 && /* else it would not hear of its appointment */
             mono_sub(core->now, core->unreachable.standbys[m - s->members].since) > CONNECT_MS &&
             (address == NULL || strcmp(address, m->address) == 0) &&
             admission_wants_voter(s, m->address) && loses_nothing(core, st) &&
