@@ -17,20 +17,21 @@
 #define LOSS_TEXT_MAX 200
 
 /* It is not enough that this member does not hear the holder. Nor does it help to hear one that
- * reaches no majority. */
+ * reaches no majority, or that has no lease while Raft's leader chooses its successor. */
 static bool
 is_primary_lost(const struct core *core)
 {
     struct candidate list[HA_MEMBER_SLOTS];
     const size_t n = candidates_list(core, list);
     const struct candidate *holder = candidate_find(list, n, core->state.holder);
+    const bool is_given_up = core_election(core) != NULL;
 
     if (holder != NULL && holder->is_fresh && !core->state.is_vacant &&
         (holder->status->lease_left_ms > 0 ||
-         sync_size(links_of(core, holder->status)) >= core_majority(core))) {
+         (!is_given_up && sync_size(links_of(core, holder->status)) >= core_majority(core)))) {
         return holder->status->pg.run != PG_RUN_UP && rule_waits_for_operator(holder->status->rule);
     }
-    return core->state.is_vacant || candidates_say_lapsed(core, list, n);
+    return core->state.is_vacant || is_given_up || candidates_say_lapsed(core, list, n);
 }
 
 /* Its WAL differs from that of the standbys of the same timeline, and nobody could tell. */

@@ -198,17 +198,7 @@ standby_stopped(struct core *core, struct effect_list *fx)
 static const struct status *
 directive(const struct core *core)
 {
-    const struct peer_view *p;
-
-    if (core->governor.freeze_reign != 0) {
-        return &core->status; /* this member leads itself */
-    }
-    p = core_peer(core, core->raft.leader);
-    if (core->raft.leader == 0 || !peer_is_fresh(core, p) || p->status.freeze_reign == 0 ||
-        p->status.freeze_reign != core->state.reign || core_is_reader(core)) {
-        return NULL;
-    }
-    return &p->status;
+    return core->governor.freeze_reign == 0 && core_is_reader(core) ? NULL : core_election(core);
 }
 
 /* Disconnects from every upstream, once it has fetched what it was asked to fetch. */

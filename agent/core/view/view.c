@@ -108,6 +108,21 @@ core_is_stopping(const struct core *core)
     return core->stop.machine.state > STOP_TURN;
 }
 
+const struct status *
+core_election(const struct core *core)
+{
+    const struct peer_view *p = core_peer(core, core->raft.leader);
+
+    if (core->governor.freeze_reign != 0) {
+        return &core->status; /* this member leads itself */
+    }
+    if (core->raft.leader == 0 || !peer_is_fresh(core, p) || p->status.freeze_reign == 0 ||
+        p->status.freeze_reign != core->state.reign) {
+        return NULL;
+    }
+    return &p->status;
+}
+
 bool
 core_is_witness(const struct core *core, const char *address)
 {

@@ -276,6 +276,9 @@ unsigned core_majority(const struct core *core);
 /* Shutdown was requested, and it is this member's turn. */
 bool core_is_stopping(const struct core *core);
 
+/* The status of Raft's leader while it chooses a successor for the current reign, or NULL. */
+const struct status *core_election(const struct core *core);
+
 /* The member at that address, or one that this environment declares there, has no PostgreSQL. */
 bool core_is_witness(const struct core *core, const char *address);
 
