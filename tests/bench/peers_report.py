@@ -27,15 +27,18 @@ def times(runs, client):
     return [run[client] for run in runs if not run["stays"]]
 
 
+def spread(runs, client):
+    """The least, the median and the most. A run that is stuck counts as infinitely long."""
+    found = [math.inf if seconds is None else seconds for seconds in times(runs, client)]
+    return (min(found), statistics.median(found), max(found)) if found else None
+
+
 def outage(runs, client, has_range=True):
-    found = times(runs, client)
-    if not found:
+    if not (found := spread(runs, client)):
         return "no failover"
-    if None in found:
-        return "stuck"
-    digits = 2 if max(found) < 1 else 1
-    median = f"{statistics.median(found):.{digits}f}"
-    return f"{median} ({min(found):.{digits}f} to {max(found):.{digits}f})" if has_range else median
+    digits = 2 if found[1] < 1 else 1
+    least, median, most = ("stuck" if math.isinf(s) else f"{s:.{digits}f}" for s in found)
+    return f"{median} ({least} to {most})" if has_range and least != "stuck" else median
 
 
 def markdown(head, rows):
@@ -54,7 +57,7 @@ def harm_table(result):
     def harm(runs):
         found = {"lost": sum(run["lost"] for run in runs),
                  "on a second primary": sum(run["late"] for run in runs),
-                 "times stuck": times(runs, "usual").count(None)}
+                 "stuck": times(runs, "usual").count(None)}
         return ", ".join(f"{n:,} {what}" for what, n in found.items() if n) or "none"
     rows = [[EVENTS[event], *(harm(runs[event]) for runs in result["seen"].values())]
             for event in events_of(result)]
@@ -85,14 +88,15 @@ def x_of(seconds):
 
 
 def bar(runs, colour, y):
-    found = times(runs, "usual")
+    found = spread(runs, "usual")
     label = outage(runs, "usual", has_range=False)
-    if not found or None in found:
+    if not found or math.isinf(found[1]):
         return [f'<text x="{LEFT + 4}" y="{y + 11}" fill="{colour}">{label}</text>']
-    return [f'<rect x="{LEFT}" y="{y}" width="{x_of(statistics.median(found)) - LEFT:.1f}" '
+    least, median, most = (x_of(min(seconds, MOST_S)) for seconds in found)
+    return [f'<rect x="{LEFT}" y="{y}" width="{median - LEFT:.1f}" '
             f'height="{BAR - 2}" fill="{colour}"/>',
-            f'<path d="M{x_of(min(found))} {y + 6}H{x_of(max(found))}" stroke="#111"/>',
-            f'<text x="{x_of(max(found)) + 5:.1f}" y="{y + 11}">{label}</text>']
+            f'<path d="M{least} {y + 6}H{most}" stroke="#111"/>',
+            f'<text x="{most + 5:.1f}" y="{y + 11}">{label}</text>']
 
 
 def picture(result):
