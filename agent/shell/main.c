@@ -239,6 +239,8 @@ start_core(struct agent *agent, struct err *err)
     if (rc == HA_OK) {
         rc = load_memory(agent, &durable, err);
     }
+    const bool has_memory = rc == HA_OK;
+
     if (rc == HA_OK) {
         rc = cluster_file_load(&agent->config, &durable, err);
     }
@@ -253,7 +255,7 @@ start_core(struct agent *agent, struct err *err)
     if (rc == HA_EVERSION) {
         agent->exit_status = AGENT_EXIT_LEVEL;
     }
-    if (rc != HA_OK && rc != HA_ENOTFOUND) {
+    if (!has_memory || (rc != HA_OK && rc != HA_ENOTFOUND)) {
         return rc;
     }
     if (agent_identity_load(agent, durable.nonce, err) != HA_OK) {
