@@ -328,15 +328,16 @@ sort_volumes(json_t *volumes)
     }
 }
 
-static const char *
+static char *
 in_base64(const char *text, int (*convert)(unsigned char *, const unsigned char *, int))
 {
     unsigned char *converted = calloc(2 * strlen(text) + 5, 1);
 
     REQUIRE(converted != NULL, "memory");
-    return convert(converted, (const unsigned char *)text, (int)strlen(text)) < 0
-               ? ""
-               : (const char *)converted;
+    if (convert(converted, (const unsigned char *)text, (int)strlen(text)) < 0) {
+        converted[0] = 0;
+    }
+    return (char *)converted;
 }
 
 const char *
@@ -353,7 +354,10 @@ add_plan(const struct deployment *d, const char *name, json_t *service)
 
     put(labels, "hawser.form", facts_form(compose_as_texts(service)));
     if (same(name, "database")) {
-        put(labels, "hawser.file", in_base64(d->kept, EVP_EncodeBlock));
+        char *file = in_base64(d->kept, EVP_EncodeBlock);
+
+        put(labels, "hawser.file", file);
+        free(file);
     }
     for (const struct image *image = d->images; image < d->images + d->n_images; image++) {
         if (same(image->kind, name) && !image->is_of_registry) {
