@@ -58,8 +58,12 @@ bool
 governor_mile_is_complete(const struct core *core, const struct candidate *to)
 {
     const struct mile_offer *offer = offer_of_writer(core, false);
+    const uint64_t written = core->state.position.written_lsn;
+    const uint64_t own = governor_mile_lsn(core, to);
+    /* A machine that was put back offers its old WAL before the log tells it what is missing. */
+    const bool lacks_record = own < written && pg_lsn_ends_record(written);
 
-    return offer != NULL && offer->end_lsn != 0 && governor_mile_lsn(core, to) >= offer->end_lsn &&
+    return offer != NULL && offer->end_lsn != 0 && own >= offer->end_lsn && !lacks_record &&
            (offer->is_final || offer_of_writer(core, true) != NULL);
 }
 
