@@ -610,6 +610,8 @@ agent_boot(struct sim_node *n)
     n->is_restarting = false;
     n->agent_frozen_until = 0;
     n->max_reign = 0;
+    /* The versions of the rule of commits are in the agent's memory, and count from 1 again. */
+    n->pg.sync.told.version = n->pg.sync.applied_version = 0;
     n->pg.sync.is_closed = false;
     n->pg.delay_ms = 0;
     memcpy(n->config.key.bytes, &durable.nonce, sizeof durable.nonce);
