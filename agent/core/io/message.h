@@ -65,6 +65,7 @@ struct mile_offer {
     uint64_t most_bytes; /* HA_LAST_MILE, also without an offer; 0 = off, or it cannot be read */
     uint32_t most_ms;    /* HA_LAST_MILE_MS */
     bool is_final;       /* the reign is over: no server will write more of that timeline */
+    uint64_t torn_lsn;   /* pages of a torn record behind its end reach up to here; 0 = not said */
 };
 
 /* Which standby shall get that WAL, and up to where; 0 = none. */

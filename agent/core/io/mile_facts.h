@@ -50,7 +50,7 @@ struct mile_job {
 struct mile_result {
     int rc;
     uint64_t end_lsn;     /* of the WAL, or of the piece */
-    uint64_t torn_lsn;    /* VERIFY: pages of a torn last record reach up to here */
+    uint64_t torn_lsn;    /* MEASURE, VERIFY: pages of a torn last record reach up to here */
     const uint8_t *bytes; /* READ */
     uint32_t len;
     uint32_t crc; /* DIGEST: 0 = the records cannot be read */

@@ -1,6 +1,7 @@
 #include "agent/core/wal/governor_mile.h"
 
 #include "agent/core/view/effects.h"
+#include "agent/core/wal/own_wal.h"
 #include "base/level.h"
 
 /* The successor has every synchronous commit without it. */
@@ -58,12 +59,11 @@ bool
 governor_mile_is_complete(const struct core *core, const struct candidate *to)
 {
     const struct mile_offer *offer = offer_of_writer(core, false);
-    const uint64_t written = core->state.position.written_lsn;
     const uint64_t own = governor_mile_lsn(core, to);
-    /* A machine that was put back offers its old WAL before the log tells it what is missing. */
-    const bool lacks_record = own < written && pg_lsn_ends_record(written);
 
-    return offer != NULL && offer->end_lsn != 0 && own >= offer->end_lsn && !lacks_record &&
+    /* A machine that was put back offers its old WAL before the log tells it what is missing. */
+    return offer != NULL && offer->end_lsn != 0 && own >= offer->end_lsn &&
+           !own_wal_lacks(own_wal_of_offer(offer, own), core->state.position.written_lsn) &&
            (offer->is_final || offer_of_writer(core, true) != NULL);
 }
 

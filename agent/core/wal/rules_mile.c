@@ -161,6 +161,7 @@ on_measured(struct core *core, struct effect_list *fx, const struct mile_result 
     }
     m->dead.end_lsn = result->end_lsn;
     m->offer.end_lsn = m->offer.reign != 0 ? result->end_lsn : 0;
+    m->offer.torn_lsn = m->offer.reign != 0 ? result->torn_lsn : 0;
 }
 
 /* Until the first checkpoint after a promotion, the redo point lies in another timeline's files. */

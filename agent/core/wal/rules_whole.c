@@ -17,6 +17,7 @@
 #include "agent/core/replication/rules_sync.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/server.h"
+#include "agent/core/wal/own_wal.h"
 #include "agent/core/wal/rules_digest.h"
 #include "agent/core/wal/rules_mile.h"
 #include "agent/core/wal/rules_unasked.h"
@@ -29,19 +30,6 @@
 #define REPLAY_MS 15000  /* for a standby that is heard to find the end of its WAL */
 #define READING_MS 60000 /* for the own WAL to be read, where HA_START_TIMEOUT_MS is not set */
 
-/* The own WAL. A crash may have torn a last record, of which standbys have the first pages. */
-struct own_wal {
-    uint64_t end_lsn;
-    uint64_t torn_lsn;
-};
-
-static bool
-lies_beyond(struct own_wal own, uint64_t lsn)
-{
-    return lsn > own.end_lsn &&
-           (pg_lsn_ends_record(lsn) || lsn - lsn % PG_LSN_PAGE_BYTES > own.torn_lsn);
-}
-
 /* Data that ran as a primary on another member's timeline have WAL of their own making. */
 static bool
 has_more(const struct core *core, const struct candidate *c, struct own_wal own)
@@ -53,7 +41,7 @@ has_more(const struct core *core, const struct candidate *c, struct own_wal own)
         rejoin_timeline(s, pg) != s->timeline || pg->lineage != s->lineage) {
         return false;
     }
-    return lies_beyond(own, rejoin_lsn(pg)) ||
+    return own_wal_lacks(own, rejoin_lsn(pg)) ||
            (pg->run == PG_RUN_UP && pg->replay_lsn > own.end_lsn);
 }
 
@@ -128,9 +116,9 @@ why_short(const struct core *core, const struct others *o, struct own_wal own)
         return "a standby has more";
     }
     /* Of a reign that is not opened here, the others have heard positions on a later timeline. */
-    if (lies_beyond(own, core->state.position.written_lsn) ||
+    if (own_wal_lacks(own, core->state.position.written_lsn) ||
         (core->state.is_opened &&
-         lies_beyond(own, max_lag_heard_lsn(core, core->durable.unasked)))) {
+         own_wal_lacks(own, max_lag_heard_lsn(core, core->durable.unasked)))) {
         return "it had reported more";
     }
     return core->mile.offer.end_lsn > own.end_lsn ? "a record is damaged" : NULL;
@@ -176,7 +164,7 @@ wal_without_reign(const struct core *core)
                            pg->sysid == core->state.sysid && pg->lineage == core->state.lineage;
     const uint64_t end_lsn = is_at_end ? pg->lsn : core->mile.offer.end_lsn;
 
-    return (struct own_wal){core->whole.has_served ? 0 : end_lsn, UINT64_MAX};
+    return own_wal_of_offer(&core->mile.offer, core->whole.has_served ? 0 : end_lsn);
 }
 
 void

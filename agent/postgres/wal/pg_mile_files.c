@@ -156,7 +156,8 @@ measure(struct wal *w)
     if (check_sizes(w) != HA_OK) {
         return HA_EVERSION;
     }
-    w->work->result.end_lsn = pg_wal_end(&pages, job->from_lsn, job->to_lsn);
+    w->work->result.end_lsn =
+        pg_wal_end(&pages, job->from_lsn, job->to_lsn, &w->work->result.torn_lsn);
     if (w->has_failed) {
         return HA_EIO;
     }

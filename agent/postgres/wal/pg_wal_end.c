@@ -224,11 +224,15 @@ last_beginning(struct reader *r, uint64_t record_lsn, uint64_t flushed_lsn)
 }
 
 uint64_t
-pg_wal_end(const struct pg_wal_pages *pages, uint64_t record_lsn, uint64_t flushed_lsn)
+pg_wal_end(const struct pg_wal_pages *pages,
+           uint64_t record_lsn,
+           uint64_t flushed_lsn,
+           uint64_t *torn_lsn)
 {
     struct reader r = {.pages = pages};
     uint64_t end_lsn = 0;
 
+    *torn_lsn = 0;
     if (record_lsn == 0 || record_lsn % 8 != 0) {
         return 0;
     }
@@ -242,6 +246,7 @@ pg_wal_end(const struct pg_wal_pages *pages, uint64_t record_lsn, uint64_t flush
     for (enum outcome o = read_record(&r); o != TORN; o = read_record(&r)) {
         end_lsn = o == WHOLE ? r.at : end_lsn;
     }
+    *torn_lsn = r.at - r.at % PAGE;
     return end_lsn == 0 && first_lsn != record_lsn ? first_lsn : end_lsn;
 }
 

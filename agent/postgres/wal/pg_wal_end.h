@@ -32,14 +32,15 @@ bool pg_wal_has_sizes(const uint8_t page[PG_WAL_PAGE_BYTES], uint32_t segment_by
 /*
  * A record begins at `record_lsn`. All up to `flushed_lsn` is known to be whole, and is skipped; of
  * each later record the length, the link to the one before and the CRC are checked, as recovery
- * does. Returns 0 when not even the first record is whole.
+ * does. Returns 0 when not even the first record is whole. *torn_lsn is the last boundary of a page
+ * up to which a record behind that end may have been flushed.
  */
-uint64_t pg_wal_end(const struct pg_wal_pages *pages, uint64_t record_lsn, uint64_t flushed_lsn);
+uint64_t pg_wal_end(const struct pg_wal_pages *pages,
+                    uint64_t record_lsn,
+                    uint64_t flushed_lsn,
+                    uint64_t *torn_lsn);
 
-/*
- * As far as a recovery gets that begins at `redo_lsn`: nothing is skipped. *torn_lsn is the last
- * boundary of a page up to which a record behind that end may have been flushed.
- */
+/* The same for a recovery that begins at `redo_lsn`: nothing is skipped. */
 uint64_t
 pg_wal_recoverable_end(const struct pg_wal_pages *pages, uint64_t redo_lsn, uint64_t *torn_lsn);
 

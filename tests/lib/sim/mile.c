@@ -136,6 +136,7 @@ mile_end_job(struct sim_node *n)
         e.mile.rc = write_piece(n, &e.mile);
     } else if (n->pg.data != PG_DATA_EMPTY && timeline_of(n, n->pg.branch) == job->timeline) {
         e.mile.end_lsn = n->pg.lsn;
+        e.mile.torn_lsn = n->pg.lsn - n->pg.lsn % PG_LSN_PAGE_BYTES;
         e.mile.rc = job->kind == MILE_JOB_READ ? read_piece(n, &e.mile, bytes) : HA_OK;
     }
     agent_give(n, &e);

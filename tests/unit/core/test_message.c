@@ -161,7 +161,7 @@ a_status(void)
                                           .fault = PG_SETTINGS_UNSAFE,
                                           .faulty = "fsync",
                                           .pending = "shared_buffers"}};
-    s.mile_offer = (struct mile_offer){70, 71, 72, 73, 74, true};
+    s.mile_offer = (struct mile_offer){70, 71, 72, 73, 74, true, 100};
     s.mile_order = (struct mile_order){75, 76};
     s.mile_taken = (struct mile_taken){77, 78, 79};
     s.heard_reign = 92;

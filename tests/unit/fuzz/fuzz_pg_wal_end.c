@@ -41,11 +41,12 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     }
     struct input in = {data + 2, len - 2};
     const struct pg_wal_pages pages = {&in, read_page, SEGMENT_BYTES};
-    const uint64_t end = pg_wal_end(&pages, RECORD_LSN, FIRST_LSN + data[0] + 256U * data[1]);
+    uint64_t torn_lsn;
+    const uint64_t end =
+        pg_wal_end(&pages, RECORD_LSN, FIRST_LSN + data[0] + 256U * data[1], &torn_lsn);
 
     REQUIRE(end == 0 || (end > RECORD_LSN && end % 8 == 0 && end < FIRST_LSN + len + SEGMENT_BYTES),
             "the end is that of a record which is there");
-    uint64_t torn_lsn;
     const uint64_t recoverable = pg_wal_recoverable_end(&pages, RECORD_LSN, &torn_lsn);
 
     REQUIRE(recoverable >= RECORD_LSN && recoverable < FIRST_LSN + len + SEGMENT_BYTES,

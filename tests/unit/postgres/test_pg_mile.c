@@ -43,7 +43,10 @@ read_page(void *data, uint64_t lsn, uint8_t page[PAGE])
 static uint64_t
 end_of(uint64_t flushed_lsn)
 {
-    return pg_wal_end(&(struct pg_wal_pages){NULL, read_page, SEGMENT}, CHECKPOINT, flushed_lsn);
+    const struct pg_wal_pages pages = {NULL, read_page, SEGMENT};
+    uint64_t torn_lsn;
+
+    return pg_wal_end(&pages, CHECKPOINT, flushed_lsn, &torn_lsn);
 }
 
 static void
@@ -184,6 +187,28 @@ what_an_earlier_use_of_the_file_has_left_is_not_wal(void **unused)
     assert_int_equal(end_of(0), whole);
     bytes[CHECKPOINT - FIRST + 30] ^= 1;
     assert_int_equal(end_of(0), 0);
+}
+
+/* A shorter reach would take each crash within a long record for a loss of WAL. */
+static void
+the_pages_of_a_torn_record_are_counted(void **unused)
+{
+    const struct pg_wal_pages pages = {NULL, read_page, SEGMENT};
+
+    (void)unused;
+    wal_writer_add(&w, 100, false);
+    const uint64_t whole = w.lsn;
+
+    wal_writer_add(&w, 2 * SEGMENT, false);
+    for (size_t at = 2 * SEGMENT; at >= PAGE; at -= PAGE) {
+        memset(bytes + at, 0, PAGE);
+        for (uint64_t flushed = FIRST; flushed <= FIRST + at; flushed += PAGE) {
+            uint64_t torn_lsn;
+
+            assert_int_equal(pg_wal_end(&pages, CHECKPOINT, flushed, &torn_lsn), whole);
+            assert_int_equal(torn_lsn, FIRST + at);
+        }
+    }
 }
 
 static void
@@ -517,6 +542,7 @@ main(void)
         TEST(the_end_is_found_from_wherever_the_wal_is_known_to_be_flushed),
         TEST(a_torn_last_record_is_cut),
         TEST(what_an_earlier_use_of_the_file_has_left_is_not_wal),
+        TEST(the_pages_of_a_torn_record_are_counted),
         TEST(a_recovery_ends_at_a_bad_page_of_any_segment),
         TEST(a_switch_ends_its_segment_and_a_crash_voids_a_record),
         TEST(each_version_has_its_own_flag_for_a_void_record),

@@ -8,6 +8,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -228,6 +229,56 @@ auto_does_not_give_up_what_a_primary_committed_alone_and_then_lost(void **unused
     assert_true(lab_run_until_healthy(&lab, 0, LONG_MS));
 }
 
+/*
+ * The log has a position at the end of a page, and the primary's last word is an offer of no more
+ * WAL than the standby has. Returns whether the standby takes over.
+ */
+static bool
+follows_a_short_offer(bool reaches_position_torn)
+{
+    begin_with_witnesses(3, 1, FAILOVER_AUTO, SYNC_ON);
+    struct sim_pg *pg = &lab.nodes[0].pg;
+
+    lab.nodes[1].is_stream_cut = true;
+    lab_run(&lab, 20000);
+    pg->sync.is_closed = true;
+    pg->lsn += 2 * PG_LSN_PAGE_BYTES - pg->lsn % PG_LSN_PAGE_BYTES;
+    lab_run(&lab, 3000);
+    assert_int_equal(lab.nodes[2].core.state.position.written_lsn, pg->lsn);
+    lab_power_off(&lab, 0);
+    lab_run(&lab, 500);
+    const uint64_t end_lsn = lab.nodes[1].pg.lsn;
+
+    if (reaches_position_torn) { /* all that the standby lacks was one record, and no commit */
+        lab.sim->last_ack[1].lsn = end_lsn;
+        lab.sim->commits.n = 0;
+    }
+    for (unsigned i = 1; i < 3; i++) {
+        struct core *core = &lab.nodes[i].core;
+
+        for (struct peer_view *p = core->peers; p < core->peers + core->n_peers; p++) {
+            if (strcmp(p->address, lab_address(&lab, 0)) == 0) {
+                p->status.mile_offer.reign = 1;
+                p->status.mile_offer.timeline = core->state.timeline;
+                p->status.mile_offer.end_lsn = end_lsn;
+                p->status.mile_offer.is_final = true;
+                p->status.mile_offer.torn_lsn = reaches_position_torn ? pg->lsn : end_lsn;
+            }
+        }
+    }
+    lab_run(&lab, LONG_MS);
+    return lab_primary(&lab) == 1;
+}
+
+/* A machine that was put back offers its old WAL before it learns what is missing. */
+static void
+only_a_torn_record_excuses_an_offer_that_ends_before_a_recorded_page(void **unused)
+{
+    (void)unused;
+    assert_true(follows_a_short_offer(true));
+    assert_false(follows_a_short_offer(false));
+}
+
 /* After a power cut a witness remembers nothing of the primary's WAL but what the log has. */
 static void
 old_data_do_not_go_on_with_witnesses_alone(void **unused)
@@ -399,6 +450,7 @@ main(void)
         TEST(an_orderly_stop_on_record_vouches_for_the_data_once),
         TEST(a_primary_that_has_lost_wal_does_not_answer_for_an_absent_member),
         TEST(auto_does_not_give_up_what_a_primary_committed_alone_and_then_lost),
+        TEST(only_a_torn_record_excuses_an_offer_that_ends_before_a_recorded_page),
         TEST(old_data_do_not_go_on_with_witnesses_alone),
         TEST(a_standby_that_has_lost_wal_does_not_answer_for_the_primary),
         TEST(of_two_members_the_primary_waits_for_a_standby_that_boots_later),
