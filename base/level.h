@@ -37,6 +37,7 @@
 #define LEVEL_URGENT_REWIND 9 /* a rewind that commits wait for runs beside a base backup */
 #define LEVEL_SUSPENSION 9    /* a forced recovery suspends the wait for standbys: sync.h */
 #define LEVEL_CONFIRMED 9     /* how far commits were confirmed is on record: position.h */
+#define LEVEL_SYNC_FLOOR 9    /* the log knows how many standbys each commit of a reign needed */
 #define LEVEL_EDITS 9         /* a removed line counts, and so does a restart after a loss */
 #define LEVEL_CURRENT 9       /* the highest that is not made up */
 

@@ -487,6 +487,7 @@ apply_appoint(struct state *s, const struct command *c)
     s->final_lsn = 0;
     s->acted_generation = s->generation;
     s->is_never_alone = s->level >= LEVEL_NEVER_ALONE;
+    s->sync_floor = s->level >= LEVEL_SYNC_FLOOR ? sync_first_floor(s) : 0;
     m->rebuild = 0;
     m->rebuild_rung = REBUILD_NONE;
     history_add(s, c, m);
@@ -772,6 +773,17 @@ is_said(const struct member *origin, uint64_t counter)
     return (int64_t)(origin->last_counter - counter) >= 0;
 }
 
+/* A member that has left may have confirmed commits, and no election would count it as unheard. */
+static void
+note_weakest_rule(struct state *s, const struct state *before)
+{
+    s->is_never_alone &= sync_needs_standby(s);
+    if (!s->is_never_alone || s->members_generation != before->members_generation) {
+        s->sync_floor = 0;
+    }
+    s->sync_floor = s->sync_count < s->sync_floor ? s->sync_count : s->sync_floor;
+}
+
 int
 apply_command(struct state *state, const struct command *command)
 {
@@ -788,7 +800,7 @@ apply_command(struct state *state, const struct command *command)
     if (rc == HA_OK) {
         consent_note_settings(state);
         recover_end_suspension(state);
-        state->is_never_alone &= sync_needs_standby(state);
+        note_weakest_rule(state, &before);
     }
     apply_trim_slots(state);
     check_applied(&before, command, state, rc);

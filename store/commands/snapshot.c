@@ -249,6 +249,9 @@ later_level_fields(struct codec io,
     if (s->level >= LEVEL_PENDING) {
         codec_bool(io, &s->consent.is_pending);
     }
+    if (s->level >= LEVEL_SYNC_FLOOR) {
+        codec_u8(io, &s->sync_floor);
+    }
 #ifdef HA_TEST_NEXT_LEVEL
     if (s->level > LEVEL_CURRENT) {
         codec_u64(io, &s->next_said);

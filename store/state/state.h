@@ -218,6 +218,8 @@ struct state {
     uint8_t sync_lost;
     /* Level 8: HA_SYNC has been quorum or strict ever since the newest reign was appointed. */
     bool is_never_alone;
+    /* Level 9: each commit of that reign has waited for so many standbys or more; 0 = not known. */
+    uint8_t sync_floor;
     /* Level 9: no standby has caught up since a forced recovery; see sync_mode_in_force(). */
     bool is_sync_suspended;
     uint64_t sync_epoch; /* grows with every change of them and with every reign */

@@ -117,6 +117,20 @@ sync_needs_standby(const struct state *state)
     return sync_mode_in_force(state) >= SYNC_QUORUM;
 }
 
+uint8_t
+sync_first_floor(const struct state *state)
+{
+    const uint32_t n_others = sync_size(sync_alive(state) & ~sync_bit(state, state->holder));
+
+    return n_others < state->sync_count ? (uint8_t)n_others : state->sync_count;
+}
+
+uint32_t
+sync_least_confirmed(const struct state *state)
+{
+    return state->sync_floor != 0 ? state->sync_floor : state->is_never_alone;
+}
+
 struct declaration
 sync_suspended(const struct declaration *d)
 {

@@ -109,8 +109,8 @@ is_writer_before_here(const struct core *core,
 }
 
 /* The record may rely on a new holder alone, until a standby has caught up with it. If every commit
- * has waited for a standby and none has reached its timeline, it has acknowledged nothing. Then
- * what it was appointed with is enough. */
+ * has waited for more standbys than can have reached its timeline, it has acknowledged nothing.
+ * Then what it was appointed with is enough. */
 static bool
 has_holder_acknowledged_nothing(const struct core *core,
                                 const struct candidate *list,
@@ -124,8 +124,8 @@ has_holder_acknowledged_nothing(const struct core *core,
         n_unheard += c->member->kind == MEMBER_DATABASE && c->member->id != s->holder &&
                      !is_heard(core, c) && !has_confirmed_nothing(core, c);
     }
-    /* Once its timeline is given up, it is the one member that cannot be heard. */
-    if (!s->is_never_alone || n_unheard > (state_is_accepting(s) ? 1U : 0U)) {
+    /* Once its timeline is given up, it is one more member that cannot be heard. */
+    if (!s->is_never_alone || n_unheard >= sync_least_confirmed(s) + state_is_accepting(s)) {
         return false;
     }
     if (s->holder == 0 && !state_is_accepting(s)) {

@@ -110,23 +110,26 @@ unreachable_judge(struct core *core)
 }
 
 /* The election may then find that this primary has acknowledged nothing: governor_sync.c. It needs
- * every other database for that, and hears those that `heir` hears. One try is enough. */
+ * enough other databases for that, and hears those that `heir` hears. One try is enough. */
 static bool
 has_nobody_followed(const struct core *core, const struct status *heir)
 {
     const struct state *s = &core->state;
+    uint32_t n_unheard = 0;
 
     for (const struct member *m = s->members; m < s->members + state_slots(s); m++) {
         const struct status *st = fresh_status(core, m);
         const uint32_t timeline = st == NULL ? 0 : rejoin_timeline(s, &st->pg);
 
-        if (member_is_current(m) && m->kind == MEMBER_DATABASE && m->id != core->durable.id &&
-            (st == NULL ? (links_of(core, heir) & sync_bit(s, m->id)) == 0
-                        : timeline == 0 || timeline >= s->timeline)) {
+        if (!member_is_current(m) || m->kind != MEMBER_DATABASE || m->id == core->durable.id) {
+            continue;
+        }
+        if (timeline >= s->timeline) {
             return false;
         }
+        n_unheard += st == NULL ? (links_of(core, heir) & sync_bit(s, m->id)) == 0 : timeline == 0;
     }
-    return s->is_never_alone && s->sync_count != 0 &&
+    return n_unheard < sync_least_confirmed(s) && s->sync_count != 0 &&
            (core->sick.unreachable_reign == 0 || core->sick.unreachable_reign == s->reign);
 }
 

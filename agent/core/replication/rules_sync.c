@@ -184,6 +184,8 @@ tell(struct core *core, struct effect_list *fx, const struct sync_rule *rule)
     REQUIRE(sync_size(rule->set) <= HA_VOTERS_MAX, "as many are named as there are voters");
     REQUIRE((sync_bit(&core->state, core->durable.id) & rule->set) == 0,
             "INV-9: no commit waits for the member that makes it");
+    REQUIRE(!core_is_holder(core) || rule->count >= core->state.sync_floor,
+            "INV-9: no commit waits for less than the floor");
     core->sync.before = *told;
     core->sync.barrier = 0;
     core->sync.n_applied = 0;
@@ -377,7 +379,8 @@ sync_is_ready(struct core *core, struct effect_list *fx)
         propose_same(core, fx);
         return false;
     }
-    return core->pg.run == PG_RUN_STOPPED || sync_is_applied(core);
+    return core->sync.told.count >= core->state.sync_floor &&
+           (core->pg.run == PG_RUN_STOPPED || sync_is_applied(core));
 }
 
 /* The server counts on nobody but these: when enough of them have all that was acknowledged before

@@ -212,8 +212,8 @@ sync_wish(const struct core *core)
     return rule;
 }
 
-struct sync_rule
-sync_first(const struct core *core)
+static struct sync_rule
+first_covered(const struct core *core)
 {
     const struct state *s = &core->state;
     const uint64_t own = sync_bit(s, core->durable.id);
@@ -236,4 +236,18 @@ sync_first(const struct core *core)
     n_sure = ((alive & own) != 0) + sync_lost(s);
     ENSURE(s->sync_count > n_sure, "INV-9: a record that covers no wish needs a standby");
     return (struct sync_rule){.set = alive & ~own, .count = s->sync_count - n_sure};
+}
+
+/* An election relies on the floor, so those on record make up for it until the record changes. */
+struct sync_rule
+sync_first(const struct core *core)
+{
+    const struct state *s = &core->state;
+    struct sync_rule rule = first_covered(core);
+
+    if (core_is_holder(core) && rule.count < s->sync_floor) {
+        rule.set |= sync_alive(s) & ~sync_bit(s, core->durable.id);
+        rule.count = s->sync_floor;
+    }
+    return rule;
 }

@@ -55,9 +55,20 @@ let_go(struct sim *sim, const struct member *m, uint64_t epoch)
     return n == NULL || n->saved.frozen_epoch >= epoch;
 }
 
-/* A primary whose commits always wait finishes none when all other databases have let go. */
+/* The floor is true of each commit that standbys release. */
+void
+oracle_check_floor(struct sim_node *n, uint32_t count)
+{
+    const struct state *s = &n->core.state;
+
+    if (n->pg.page_reign == s->reign && count < s->sync_floor) {
+        sim_violation(n->sim, n, "INV-9: %u standbys release a commit, less than the floor", count);
+    }
+}
+
+/* A primary finishes no commit with fewer other databases than its commits wait for. */
 static bool
-is_one_alone_left(struct sim *sim, const struct state *s)
+are_too_few_left(struct sim *sim, const struct state *s)
 {
     unsigned n_left = 0;
 
@@ -65,7 +76,7 @@ is_one_alone_left(struct sim *sim, const struct state *s)
         n_left +=
             member_is_current(m) && m->kind == MEMBER_DATABASE && !let_go(sim, m, s->sync_epoch);
     }
-    return s->is_never_alone && n_left <= 1;
+    return s->is_never_alone && n_left <= sync_least_confirmed(s);
 }
 
 /* Who is appointed without a plan rests on members that let go, by their disks, in this epoch. */
@@ -90,7 +101,7 @@ check_choice(struct sim_node *n, const struct state *before, const struct reign_
     for (size_t i = 0; i < HA_MEMBER_SLOTS; i++) {
         heard += (alive >> i & 1) != 0 && let_go(n->sim, &before->members[i], before->sync_epoch);
     }
-    if (heard < sync_heard_needed(before) && !is_one_alone_left(n->sim, before) &&
+    if (heard < sync_heard_needed(before) && !are_too_few_left(n->sim, before) &&
         (owner == NULL || !let_go(n->sim, owner, before->sync_epoch))) {
         sim_violation(n->sim,
                       n,

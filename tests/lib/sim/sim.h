@@ -767,6 +767,7 @@ void words_on_state(struct sim_node *n, const struct state *s);
 /* oracle_sync.c: INV-9 */
 void oracle_on_record(struct sim_node *n, const struct state *s);
 void oracle_check_known(struct sim_node *n);
+void oracle_check_floor(struct sim_node *n, uint32_t count);
 void oracle_check_follow(struct sim_node *n, const char *from);
 /* Index of the one primary that all members follow, or -1; `why` says what is missing. */
 int oracle_healthy(struct sim *sim, char why[160]);

@@ -169,6 +169,7 @@ sync_on_flush(struct sim_node *n, unsigned standby, uint64_t lsn)
         return;
     }
     if (postgres_is_live(n)) {
+        oracle_check_floor(n, w->count);
         oracle_on_ack(n, up_to < s->waiting_lsn ? up_to : s->waiting_lsn);
     }
     if (up_to >= s->waiting_lsn) {

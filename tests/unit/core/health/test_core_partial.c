@@ -241,6 +241,66 @@ a_successor_with_a_closed_port_stands_back(void **state)
     assert_true(writer() == 0 || writer() == 2);
 }
 
+/* The first primary returns, but another standby is gone before anybody has followed member 1. */
+static void
+appoint_one_of_five_behind_a_closed_port(void)
+{
+    lab.nodes[1].config.priority = 100;
+    agent_give_tags(&lab.nodes[1]);
+    lab_run(&lab, 1000);
+    close_port(lab.sim->is_postgres_shut, 1);
+    lab_power_off(&lab, 0);
+    lab_run(&lab, 6000);
+    assert_int_equal(lab_primary(&lab), 1);
+    lab_power_off(&lab, 4);
+    lab_power_on(&lab, 0);
+}
+
+static void
+one_absent_standby_has_confirmed_no_commit_that_needs_two(void **state)
+{
+    (void)state;
+    for (unsigned is_lost = 0; is_lost < 2; is_lost++) {
+        begin_with(5, 0, FAILOVER_AUTO, SYNC_QUORUM);
+        appoint_one_of_five_behind_a_closed_port();
+        if (is_lost) {
+            lab_power_off(&lab, 1);
+        }
+        lab_run(&lab, 60000);
+        const int successor = writer();
+
+        assert_true(successor == 0 || successor == 2 || successor == 3);
+    }
+}
+
+/* With the tag nosync on all others, the absent standby alone may confirm the commits. */
+static void
+an_absent_standby_counts_where_one_confirmation_was_enough(void **state)
+{
+    (void)state;
+    begin_with(5, 0, FAILOVER_AUTO, SYNC_QUORUM);
+    lab.nodes[1].config.priority = 100;
+    agent_give_tags(&lab.nodes[1]);
+    lab_run(&lab, 1000);
+    close_port(lab.sim->is_postgres_shut, 1);
+    lab_power_off(&lab, 0);
+    lab_run(&lab, 6000);
+    assert_int_equal(lab_primary(&lab), 1);
+    lab_power_on(&lab, 0);
+    lab_run(&lab, 1000);
+    for (unsigned i = 0; i < 4; i++) {
+        lab.nodes[i].config.is_nosync = i != 1;
+        agent_give_tags(&lab.nodes[i]);
+    }
+    lab_run(&lab, 1000);
+    assert_int_equal(lab.nodes[1].core.sync.told.count, 1);
+    lab_power_off(&lab, 4);
+    lab_power_off(&lab, 1);
+    lab_run(&lab, 60000);
+    assert_int_equal(lab_primary(&lab), -1);
+    assert_int_equal(lab.nodes[lab_leader(&lab)].core.governor_rule, RULE_COMMITS_UNACCOUNTED);
+}
+
 /* Only the standby with the closed port has confirmed the last commit, and it is appointed. */
 static struct sim_place
 appoint_the_only_copy_behind_a_closed_port(void)
@@ -525,6 +585,8 @@ main(void)
         cmocka_unit_test(no_switchover_is_offered_to_a_standby_that_has_just_stopped),
         cmocka_unit_test(a_successor_that_has_acknowledged_nothing_is_not_waited_for),
         cmocka_unit_test(a_successor_with_a_closed_port_stands_back),
+        cmocka_unit_test(one_absent_standby_has_confirmed_no_commit_that_needs_two),
+        cmocka_unit_test(an_absent_standby_counts_where_one_confirmation_was_enough),
         cmocka_unit_test(the_primary_before_brings_what_the_other_standby_lacks),
         cmocka_unit_test(nobody_is_appointed_if_the_primary_before_lacks_it_too),
         cmocka_unit_test(a_standby_that_hears_nobody_does_not_hold_up_the_election),
