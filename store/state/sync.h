@@ -64,7 +64,7 @@ const char *sync_suspended_by(const struct state *state);
 /* Whether that mode lets no commit be acknowledged without a standby. */
 bool sync_needs_standby(const struct state *state);
 
-/* What a new holder can wait for by the record alone: the count, of the other members in the set. */
+/* What a new holder can wait for by the record alone: the count, of the others in the set. */
 uint8_t sync_first_floor(const struct state *state);
 
 /* So many standbys or more have confirmed each commit of the newest reign. */

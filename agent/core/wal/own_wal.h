@@ -1,4 +1,6 @@
-/* own_wal.h - how far the WAL on the disk of a primary that has stopped goes. */
+/*
+ * own_wal.h - how far the WAL on the disk of a primary that has stopped goes.
+ */
 #ifndef HA_CORE_OWN_WAL_H
 #define HA_CORE_OWN_WAL_H
 
