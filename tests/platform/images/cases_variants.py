@@ -179,9 +179,9 @@ def a_deployment_refuses_another_c_library_and_another_major(machine, _note):
 def it_compiles_for_arm64_and_debian_has_its_packages(machine, note):
     """Unoptimized, without a warning; the programs start and unit tests pass under QEMU."""
     image = machine.build("arm64", args=[f"IMAGE={machine.build('tools')}"], folder=f"{HERE}/arm64")
-    there = set(machine.run_in(
-        image, "apt-cache dumpavail | awk '/^Package:/ {p = $2} /^Architecture: (arm64|all)$/ "
-               "{print p}'").split())
+    amd64, arm64, arm64_next = (set(machine.run_in(image, f"cat /offered/{name}").split())
+                                for name in ("amd64", "arm64", "arm64-next"))
+    there = arm64 | (arm64_next - amd64)  # only what this release lacks can come from the next
     for target in ("database", "pgpool", "pgbouncer"):
         wanted = machine.run_in(machine.build(target), "dpkg-query -W -f '${Package} '").split()
         missing = [p for p in wanted if p not in there and not p.startswith("hawser-without-")]

@@ -11,4 +11,16 @@ RUN set -eux; \
     cd /tmp; \
     apt-get download "postgresql-server-dev-$(ls /usr/lib/postgresql):arm64"; \
     dpkg-deb --fsys-tarfile postgresql-server-dev-*.deb | tar -x -C / ./usr/include
+# The names of the packages that Debian has. container/renew-pgbackrest draws on the next release.
+RUN set -eux; \
+    names() { apt-cache dumpavail | awk "/^Package:/ {p = \$2} /^Architecture: ($1|all)\$/ {print p}"; }; \
+    mkdir /offered; \
+    names amd64 >/offered/amd64; \
+    names arm64 >/offered/arm64; \
+    mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' 'Codename: trixie' | sed -n 1p); \
+    rm -f /etc/apt/sources.list.d/*; \
+    echo "deb [arch=arm64 signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror forky main" \
+        >/etc/apt/sources.list; \
+    apt-get update --error-on=any; \
+    names arm64 >/offered/arm64-next
 COPY cross.ini /
