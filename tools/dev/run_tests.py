@@ -61,7 +61,11 @@ def parse() -> argparse.Namespace:
     add("--compose", action="store_true", help="with swarm: the suite images instead")
     add("-k", metavar="EXPRESSION", help="pytest's choice of tests")
     args, args_of_pytest = parser.parse_known_intermixed_args()
-    args.pytest = args_of_pytest + (["-k", args.k] if args.k else [])
+    # argparse takes no more words once an unknown option has followed the first ones.
+    late_names = [word for word in args_of_pytest if word.isidentifier() and "_" in word]
+    args.words += late_names
+    args.pytest = [word for word in args_of_pytest if word not in late_names]
+    args.pytest += ["-k", args.k] if args.k else []
     if args.resume and not args.full:
         parser.error("--resume needs --full")
     if args.minutes is not None and not (args.resume and args.minutes > 0):

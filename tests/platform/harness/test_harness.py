@@ -109,6 +109,12 @@ def test_a_long_one_is_deselected_unless_it_is_asked_for(copy, words, count):
     assert run(copy, [GOOD, LONG], *words)[1][-1] == f"{count} passed, 0 failed, 0 skipped"
 
 
+@pytest.mark.parametrize("options", [("-x",), ("--timeout=60",), ("--timeout", "60")])
+def test_a_name_may_follow_an_option_of_pytest(copy, options):
+    status, lines = run(copy, [GOOD, BAD], *options, "is_good")
+    assert (status, lines[-1]) == (0, "1 passed, 0 failed, 0 skipped")
+
+
 @pytest.mark.parametrize("words", [("--full", "--resume"), ("--lf",)])
 def test_a_second_run_can_leave_out_what_passed(copy, words):
     run(copy, [GOOD, LONG, BAD], "--full", "--jobs=2")
