@@ -33,6 +33,7 @@ from suites import BY_FOLDER, SUITES, TIERS, suite_of
 GROUPS = ("quick", "default", "wide", "full")  # of packages.txt; each needs those before it
 QUICK = ("tidy", "sim", "unit")
 PYTEST_FAILED, PYTEST_USAGE, PYTEST_NO_TESTS = 1, 4, 5
+PYTEST_TAKES_WORD = ("-m", "-p", "--tier")  # their values look like tiers or names of tests
 PASSED_TO_DEBIAN_13 = ("CI", "HAWSER_", "MEMBERS_", "CCACHE_NOHASHDIR", "CCACHE_SLOPPINESS",
                        "LC_ALL", "PYTHONDONTWRITEBYTECODE", "TMPDIR")
 EXIT_USAGE, EXIT_INTERRUPTED = 2, 130
@@ -41,6 +42,12 @@ EXIT_USAGE, EXIT_INTERRUPTED = 2, 130
 def refuse(text: str, status: int = 1) -> NoReturn:
     print(f"test: {text}", file=sys.stderr)
     sys.exit(status)
+
+
+def is_word(text: str) -> bool:
+    """A tier, a suite, or what looks like the name of a test."""
+    return (text in TIERS or text in SUITES or text.rstrip("/") in BY_FOLDER
+            or (text.isidentifier() and "_" in text))
 
 
 def parse() -> argparse.Namespace:
@@ -61,11 +68,11 @@ def parse() -> argparse.Namespace:
     add("--compose", action="store_true", help="with swarm: the suite images instead")
     add("-k", metavar="EXPRESSION", help="pytest's choice of tests")
     args, args_of_pytest = parser.parse_known_intermixed_args()
+    args.pytest = ["-k", args.k] if args.k else []
     # argparse takes no more words once an unknown option has followed the first ones.
-    late_names = [word for word in args_of_pytest if word.isidentifier() and "_" in word]
-    args.words += late_names
-    args.pytest = [word for word in args_of_pytest if word not in late_names]
-    args.pytest += ["-k", args.k] if args.k else []
+    for before, word in zip(["", *args_of_pytest], args_of_pytest):
+        is_ours = is_word(word) and before not in PYTEST_TAKES_WORD
+        (args.words if is_ours else args.pytest).append(word)
     if args.resume and not args.full:
         parser.error("--resume needs --full")
     if args.minutes is not None and not (args.resume and args.minutes > 0):

@@ -109,9 +109,11 @@ def test_a_long_one_is_deselected_unless_it_is_asked_for(copy, words, count):
     assert run(copy, [GOOD, LONG], *words)[1][-1] == f"{count} passed, 0 failed, 0 skipped"
 
 
-@pytest.mark.parametrize("options", [("-x",), ("--timeout=60",), ("--timeout", "60")])
-def test_a_name_may_follow_an_option_of_pytest(copy, options):
-    status, lines = run(copy, [GOOD, BAD], *options, "is_good")
+@pytest.mark.parametrize("words", [
+    "-x is_good", "--timeout=60 is_good", "--timeout 60 is_good", "is_good -x wide",
+    "is_good -x rejoin", "is_good -x tests/cluster/rejoin/", "-m wide is_good"])
+def test_a_word_may_follow_an_option_of_pytest(copy, words):
+    status, lines = run(copy, [GOOD, BAD], *words.split())
     assert (status, lines[-1]) == (0, "1 passed, 0 failed, 0 skipped")
 
 
