@@ -121,6 +121,7 @@ unit_tests = {
   'postgres/pg_archive_marks': [pg_dep],
   'postgres/pg_control': [pg_dep, golden_dep],
   'postgres/pg_fork': [pg_dep, wal_writer_dep],
+  'postgres/pg_history': [pg_dep],
   'postgres/pg_initdb_args': [pg_dep],
   'postgres/pg_links': [pg_dep],
   'postgres/pg_log': [pg_dep],

@@ -53,7 +53,6 @@ struct pg_watch {
     pid_t guardian;         /* has had a server that answered, so it is ready for signals */
     bool is_lost;           /* the last look failed and the log has it */
     bool is_end_known;      /* since its start the server has shown where its WAL ends */
-    uint64_t judged_lsn;    /* up to where the timeline of the WAL was looked at */
     uint64_t replayed_ms;   /* when replay last went on, or had nothing to do */
     uint64_t consistent_ms; /* since when a standby could be promoted; 0 = it could not yet */
 
@@ -133,11 +132,9 @@ facts_of_standby(struct postgres *pg, const struct pulse *p, struct pg_facts *f)
     /* What was received once counts for as long as the server runs: the receiver may be gone. */
     is_new = newest > f->timeline;
     f->timeline = max_of(f->timeline, newest);
-    if (is_asked && p->received_timeline == 0 && p->segment_bytes != 0 &&
-        f->replay_lsn != pg->watch->judged_lsn && p->replay == PULSE_REPLAY_AT_END) {
+    if (is_asked && p->received_timeline == 0 && p->segment_bytes != 0) {
         const uint32_t of_wal = pg_history_timeline_of_wal(pg->config.pgdata, f, p->segment_bytes);
 
-        pg->watch->judged_lsn = f->replay_lsn;
         is_new = is_new || of_wal > f->timeline;
         f->timeline = of_wal;
     }
@@ -587,7 +584,6 @@ pg_watch_start(struct postgres *pg)
     pg->watch->is_running = true;
     pg->watch->guardian = 0;
     pg->watch->is_end_known = false;
-    pg->watch->judged_lsn = 0;
     pg->watch->consistent_ms = 0;
     pg->look.beats = 0;
     pg->watch->heard_ns = uv_hrtime();

@@ -186,17 +186,17 @@ pg_history_has_gap(const char *pgdata,
 uint32_t
 pg_history_timeline_of_wal(const char *pgdata, const struct pg_facts *f, uint64_t segment_bytes)
 {
-    const uint64_t last = f->replay_lsn == 0 ? 0 : f->replay_lsn - 1;
     uint32_t timeline = f->timeline;
 
     for (uint32_t t = f->timeline + 1; t <= f->timeline + PG_TIMELINES_AHEAD; t++) {
         struct pg_facts of_t = {0};
 
-        if (!has_segment(pgdata, t, last, segment_bytes)) {
-            continue;
-        }
         pg_history_read(pgdata, t, &of_t);
-        if (of_t.timeline_before >= timeline && f->replay_lsn > of_t.fork_lsn) {
+        const uint64_t end = f->replay_lsn > of_t.fork_lsn ? f->replay_lsn : f->lsn;
+
+        if (of_t.timeline_before >= timeline && end > of_t.fork_lsn &&
+            has_segment(pgdata, t, end - 1, segment_bytes) &&
+            !pg_history_has_gap(pgdata, t, f, segment_bytes)) {
             timeline = t;
         }
     }

@@ -52,7 +52,8 @@ void pg_history_forget(struct postgres *pg, uint32_t timeline, uint32_t known);
  * Over SQL, nothing shows on which timeline a standby is that was started again and streams from
  * nobody: its control file names the one of its last restartpoint. Recovery reads a segment from
  * the newest timeline of its history that has a file for it; so what it has replayed beyond the
- * fork of a timeline, out of a segment of that timeline, is of that timeline.
+ * fork of a timeline, out of a segment of that timeline, is of that timeline. While the first
+ * record behind the fork is not whole, the same holds for the received position.
  */
 uint32_t
 pg_history_timeline_of_wal(const char *pgdata, const struct pg_facts *f, uint64_t segment_bytes);

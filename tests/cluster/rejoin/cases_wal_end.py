@@ -5,20 +5,23 @@ HAWSER_WAL_END_SEEDS=A..B gives the sweep other cells.
 import concurrent.futures
 import os
 import shutil
+import signal
 import time
 
 import clusters
 import lab as labs
 from harness import check, only_full, scenario, wait_for
 from rejoinlab import Since
-from wal_ends import SEGMENT, Cell, arrange, draw, has_commit, position
+from wal_ends import SEGMENT, Cell, arrange, draw, has_commit, position, stop_at_rest
 
 INSERT = "INSERT INTO cells VALUES (txid_current()) RETURNING xid"
 SETTINGS = "autovacuum=off|wal_buffers=64kB|wal_writer_delay=10ms|wal_keep_size=32MB"
+DIVERGED = "not in the cluster's history"
 
 
-def cluster(run, has_archive=False):
-    """The lease is the long one, so that only the test makes failovers."""
+def cluster(run, has_archive=False, awaited=""):
+    """The lease is the long one, so that only the test makes failovers. Nothing is restored until
+    the archive has a file that matches `awaited`."""
     env = {"POSTGRES_INITDB_ARGS": "--wal-segsize=1", "POSTGRESQL_CONF": SETTINGS,
            "HA_SHORT_LEASE_MS": "0", "HA_LOG_LEVEL": "info"}
     if has_archive:
@@ -26,7 +29,8 @@ def cluster(run, has_archive=False):
         os.mkdir(archive)
         shutil.chown(archive, "postgres")
         env["POSTGRESQL_CONF"] += (
-            f"|archive_mode=on|restore_command='cp {archive}/%f %p 2>/dev/null'"
+            f"|archive_mode=on|restore_command='ls {archive}/{awaited} >/dev/null 2>&1 && "
+            f"cp {archive}/%f %p 2>/dev/null'"
             f"|archive_command='cp %p {archive}/%f.new && mv {archive}/%f.new {archive}/%f'")
     lab = run.cluster(env=env, start=False)
     lab.start()
@@ -104,11 +108,19 @@ def a_standby_with_a_gap_at_the_fork_confirms_no_commit(run):
           "the standby has not closed its gap")
 
 
-@scenario
-def a_standby_that_gets_the_fork_from_the_archive_has_not_diverged(run):
+def silence(node):
+    """Stops the process that writes the pulse page, so that the agent has to ask over SQL."""
+    writer = node.process("ha_fence \0")
+    stop_at_rest(writer)
+    wait_for("a silent page", lambda: node.metric("hawser_pulse_age_seconds") > 3)
+    return writer
+
+
+def fork_from_the_archive(run, is_silent):
     """The new timeline's first record ends in the next segment, which the standby then asks for."""
-    lab = cluster(run, has_archive=True)
+    lab = cluster(run, has_archive=True, awaited="00000002" + "?" * 16)
     old, *standbys = lab.nodes
+    writers = {n: silence(n) for n in standbys if is_silent}
     check(any(arrange(Cell("commit", length=-8), *lab.nodes) for _ in range(5)), "no such end")
     for n, peer in zip(standbys, reversed(standbys)):
         n.exec("nft", "add table inet shut; add chain inet shut input { type filter hook input "
@@ -117,10 +129,28 @@ def a_standby_that_gets_the_fork_from_the_archive_has_not_diverged(run):
     old.power_off()
     new = lab.wait_successor(old)
     other, = (n for n in standbys if n is not new)
-    logs[other].wait(r'(?s)restored log file "00000002\w{16}"(.*rule=365|(.*refused){4})')
+    if is_silent:
+        writers[new].kill(signal.SIGCONT)
+    logs[other].wait(r'restored log file "00000002\w{16}"')
+    later = Since(other)
+    tries = 20 if is_silent else 4  # five a second, and a silent server is asked once a second
+    wait_for("the agent to have looked", lambda: (
+        logs[other].said(DIVERGED) or later.text().count("refused") >= tries))
+    check(position(other, "pg_last_wal_receive_lsn") > position(other, "pg_last_wal_replay_lsn"),
+          "the standby has not asked for the next segment")
     new.exec("nft", "delete table inet shut")
-    check(not logs[other].said("not in the cluster's history"), "it is taken for diverged")
+    check(not logs[other].said(DIVERGED), "it is taken for diverged")
     check(has_commit([other], new, new.sql(INSERT, seconds=20)), "no standby has the commit")
+
+
+@scenario
+def a_standby_that_gets_the_fork_from_the_archive_has_not_diverged(run):
+    fork_from_the_archive(run, is_silent=False)
+
+
+@scenario
+def a_silent_standby_that_gets_the_fork_from_the_archive_has_not_diverged(run):
+    fork_from_the_archive(run, is_silent=True)
 
 
 def sweep(run, has_archive):
