@@ -24,7 +24,7 @@ class HawserLab(gateways.GatewayLab):
         """Returns the primary."""
         if self.env["HA_SYNC"] != "off":
             labs.wait_for("commits to wait for a standby",
-                          lambda: self.primary().status()["sync"]["commits"] == "held", 120)
+                          lambda: self.primary().status()["sync"].get("commits") == "held", 120)
         primary = rest.wait(self)
         labs.wait_for("the short lease to be in force",
                       lambda: primary.metric("hawser_short_lease_suspended") == 0, 120, every=0.5)

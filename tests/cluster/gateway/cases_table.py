@@ -33,7 +33,8 @@ sharing = sharing_one(start, lease_ms=4000, env={"HA_SHORT_LEASE_MS": "0"}, pgpo
 def ready(lab):
     """The gateway and the primary."""
     primary = rest.wait(lab)
-    labs.wait_for("commits to be held", lambda: primary.status()["sync"]["commits"] == "held", 60)
+    labs.wait_for("commits to be held",
+                  lambda: primary.status()["sync"].get("commits") == "held", 60)
     lab.gateways[0].wait_right()
     return lab.gateways[0], primary
 
