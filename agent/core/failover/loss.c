@@ -91,20 +91,41 @@ loss_bytes(const struct core *core, const struct candidate *to)
 /* A successor acknowledges commits before its timeline is on record. One that is still a standby on
  * the recorded timeline after its reign has not. */
 static bool
+may_have_served(const struct core *core, const struct reign_row *row)
+{
+    const struct status *st = last_status(core, row->holder);
+
+    return st == NULL || st->frozen_reign < row->reign || st->pg.run != PG_RUN_UP ||
+           !st->pg.is_in_recovery || st->pg.timeline != core->state.timeline;
+}
+
+static bool
 may_successor_have_served(const struct core *core)
 {
     const struct state *s = &core->state;
 
     for (uint32_t i = s->n_history; i > 0 && s->history[i - 1].reign > s->opened_reign; i--) {
-        const struct reign_row *row = &s->history[i - 1];
-        const struct status *st = last_status(core, row->holder);
-
-        if (st == NULL || st->frozen_reign < row->reign || st->pg.run != PG_RUN_UP ||
-            !st->pg.is_in_recovery || st->pg.timeline != s->timeline) {
+        if (may_have_served(core, &s->history[i - 1])) {
             return true;
         }
     }
     return false;
+}
+
+const char *
+loss_unrecorded_writer(const struct core *core, uint64_t heir)
+{
+    const struct state *s = &core->state;
+
+    for (uint32_t i = s->n_history; i > 0 && s->history[i - 1].reign > s->opened_reign; i--) {
+        const struct reign_row *row = &s->history[i - 1];
+
+        if (row->holder != 0 && row->holder != heir && row->holder != state_timeline_writer(s) &&
+            may_have_served(core, row)) {
+            return row->holder_address;
+        }
+    }
+    return NULL;
 }
 
 /* The last primary has lost its state directory, and is back with its data as a new member. */
@@ -147,16 +168,24 @@ loss_of_commits(const struct core *core, const struct candidate *to)
 }
 
 static void
-describe(const struct core *core, struct loss *out)
+describe(const struct core *core, uint64_t heir, struct loss *out)
 {
     const struct member *old = state_member(&core->state, state_timeline_writer(&core->state));
+    const char *later = loss_unrecorded_writer(core, heir);
+    const char *first = old == NULL ? "the last primary" : old->address;
     size_t len = 0;
 
+    if (later != NULL && old != NULL && old->id == heir) {
+        first = later;
+        later = NULL;
+    }
     if (out->commits == LOSS_NEWEST) {
         len += (size_t)snprintf(out->text,
                                 sizeof out->text,
-                                "what only %s has, and no standby received",
-                                old == NULL ? "the last primary" : old->address);
+                                "what only %s%s%s has, and no standby received",
+                                first,
+                                later == NULL ? "" : " or ",
+                                later == NULL ? "" : later);
     }
     if (out->bytes != 0) {
         len += (size_t)snprintf(out->text + len,
@@ -202,7 +231,7 @@ loss_judge(const struct core *core,
         to->status->pg.logical_slots[0] != 0) {
         memcpy(out->slots, to->status->pg.logical_slots, sizeof out->slots);
     }
-    describe(core, out);
+    describe(core, to == NULL ? 0 : to->member->id, out);
 }
 
 void

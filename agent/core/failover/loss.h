@@ -36,6 +36,10 @@ uint64_t loss_bytes(const struct core *core, const struct candidate *to);
 /* Which commits a failover to `to` would lose; NULL: to whoever is chosen. */
 enum loss_commits loss_of_commits(const struct core *core, const struct candidate *to);
 
+/* The address of the newest successor that may have acknowledged commits on a timeline which the
+ * log lacks; or NULL. Neither the member `heir` nor the recorded timeline's writer counts. */
+const char *loss_unrecorded_writer(const struct core *core, uint64_t heir);
+
 /* If `to` took over; NULL: whoever does. `is_switchover`: from a primary that hands over. */
 void loss_judge(const struct core *core,
                 const struct candidate *to,

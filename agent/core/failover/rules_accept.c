@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/failover/loss.h"
 #include "agent/core/membership/links.h"
 #include "agent/core/replication/candidate.h"
 #include "agent/core/replication/max_lag.h"
@@ -14,7 +15,7 @@
 #include "store/state/reign_cause.h"
 #include "store/state/sync.h"
 
-#define LOSS_TEXT_MAX 200
+#define LOSS_TEXT_MAX 220
 
 /* It is not enough that this member does not hear the holder. Nor does it help to hear one that
  * reaches no majority, or that has no lease while Raft's leader chooses its successor. */
@@ -141,8 +142,13 @@ describe_loss(const struct core *core, uint32_t timeline, char text[LOSS_TEXT_MA
     const struct reign_row *last = state_timeline(s, s->timeline);
     const uint64_t own = rejoin_lsn(&core->pg);
     const unsigned long long bytes = lost_bytes(core);
+    const char *later = loss_unrecorded_writer(core, core->durable.id);
     char amount[48] = "an unknown amount";
+    char more[HA_ADDRESS_MAX + 20] = "";
 
+    if (later != NULL) {
+        (void)snprintf(more, sizeof more, ", and what %s wrote", later);
+    }
     if (bytes != 0) {
         (void)snprintf(amount, sizeof amount, "at least %llu bytes", bytes);
     }
@@ -150,12 +156,13 @@ describe_loss(const struct core *core, uint32_t timeline, char text[LOSS_TEXT_MA
         text,
         LOSS_TEXT_MAX,
         "it continues from timeline %u, at least at %X/%X; lost is what it lacks of timeline %u, "
-        "written by %s: %s of WAL%s",
+        "written by %s%s: %s of WAL%s",
         timeline,
         (unsigned)(own >> 32),
         (unsigned)own,
         s->timeline,
         last == NULL ? "the last primary" : last->holder_address,
+        more,
         amount,
         s->sync_count != 0 ? ", also synchronous commits" : "");
 }

@@ -12,6 +12,7 @@
 
 #include <cmocka.h>
 
+#include "agent/core/failover/loss.h"
 #include "agent/core/io/rules.h"
 #include "tests/lib/corelab.h"
 
@@ -403,6 +404,31 @@ an_accept_does_not_pass_to_a_member_with_less(void **unused)
     assert_int_equal(lab_primary(&lab), -1);
 }
 
+/* n2 takes writes after a handover, and is lost before the log has its timeline. */
+static void
+the_loss_names_a_primary_whose_timeline_is_not_on_record(void **unused)
+{
+    struct loss loss;
+
+    (void)unused;
+    begin(3, 1, SHIPPED);
+    ask_for(N2, true);
+    for (unsigned ms = 0; lab_primary(&lab) != N2; ms++) {
+        assert_in_range(ms, 0, LONG_MS);
+        lab_run(&lab, 1);
+        lab_cut(&lab, N2, lab.nodes[N2].core.server.op == PG_OP_PROMOTE || lab_primary(&lab) == N2);
+    }
+    lab_power_off(&lab, N2);
+    assert_waits(RULE_PRIMARY_LOST);
+    assert_false(lab.nodes[N1].core.state.is_opened);
+    loss_now(&lab.nodes[N1].core, false, &loss);
+    assert_string_equal(loss.text, "what only 10.0.0.2 has, and no standby received");
+    loss_judge(&lab.nodes[N1].core, NULL, false, &loss);
+    assert_string_equal(loss.text, "what only 10.0.0.1 or 10.0.0.2 has, and no standby received");
+    type_accept(N1, false);
+    assert_non_null(strstr(lab.nodes[N1].answer, ", and what 10.0.0.2 wrote: "));
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, tear_down)
 
 /* hactl takes a repetition for a consent only while the declaration is pending. */
@@ -435,6 +461,7 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_declaration_is_pending_until_its_member_has_served),
+        TEST(the_loss_names_a_primary_whose_timeline_is_not_on_record),
         TEST(the_declared_primary_does_not_overtake_its_stand_in),
         TEST(a_switchover_that_waits_does_not_become_a_failover),
         TEST(an_environment_from_before_the_loss_is_no_consent),
