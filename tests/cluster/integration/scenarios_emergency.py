@@ -142,6 +142,8 @@ def a_declaration_that_has_taken_effect_is_repeated_in_vain(run):
     wait_settled(lab)
     n2.stop_agent()
     lab.wait_primary(n1).sql("INSERT INTO orders VALUES (2)")
+    # While the log lacks the new timeline, the status advises a switchover and no accept.
+    labs.wait_for("the reign to be open", lambda: n1.status()["reign"]["is_opened"])
     n1.power_off()
     lab.primary_ip = n2.ip
     n2.start(HA_MAX_LAG="2MB")
