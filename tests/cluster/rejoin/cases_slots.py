@@ -1,4 +1,5 @@
 """Replication slots: of members, and of people."""
+import json
 import os
 import signal
 import time
@@ -20,7 +21,8 @@ def wait_lost(lab, node, name):
     for verb in "events", "status", "doctor":
         labs.wait_for(f"hactl {verb} to name the slot", lambda verb=verb: (
             f"has lost the replication slots {name}" in lab.hactl(verb).stdout), 30, every=0.3)
-    check(node.metric("hawser_slots_lost") == 1, "the metric does not count one slot")
+    # Another member may have reported the slot before this one.
+    labs.wait_for("the metric to count one slot", lambda: node.metric("hawser_slots_lost") == 1, 30)
 
 
 @only_full
@@ -194,11 +196,12 @@ class Subscriber:
                         "-c", text).stdout.strip()
 
     def subscribe(self):
-        hosts = ",".join(n.ip for n in self.lab.databases)
+        """With the manual's options. In this order, a member without power precedes the primary."""
+        hosts = ",".join(n.ip for n in reversed(self.lab.databases))
         self.sql("CREATE TABLE hawser_ledger (writer int, seq bigint, PRIMARY KEY (writer, seq))")
         self.sql(f"CREATE SUBSCRIPTION feed CONNECTION 'host={hosts} user=postgres dbname=postgres"
-                 f" passfile={self.dir}/pgpass connect_timeout=2 target_session_attrs=read-write'"
-                 " PUBLICATION feed WITH (failover = true)")
+                 f" passfile={self.dir}/pgpass target_session_attrs=read-write"
+                 " tcp_user_timeout=10000' PUBLICATION feed WITH (failover = true)")
 
     def rows(self):
         return set(self.sql("SELECT writer || ' ' || seq FROM hawser_ledger").split("\n"))
@@ -281,6 +284,9 @@ def a_subscriber_goes_on_after_switchover_and_failover(run):
                       lambda: waited_for(new) == {of[n2], of[third]}, 60)
 
         # One goes silent with its connections open: rows stop for a while, not for good.
+        # The primary then needs n2's grants, which begin when n2's promise to itself has expired.
+        labs.wait_for("n2 to grant the primary's lease", lambda: (
+            json.loads(n2.http("/hawser/explain")[1])["promise"]["holder"] == new.ip), 30)
         frozen = [third.agent, third.postmaster()]
         frozen += [labs.Process(pid) for pid in labs.descendants(third.postmaster().pid)]
         for process in frozen:
