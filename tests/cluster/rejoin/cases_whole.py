@@ -248,10 +248,11 @@ def a_paused_cluster_begins_a_new_timeline_too(run):
 def of_two_members_the_absent_one_keeps_what_the_primary_has_lost(run):
     """The primary cannot begin a timeline alone, and writes over those positions."""
     lab, n1 = shop(run, nodes=2, HA_BOOT_GRACE_MS="3000",
-                   POSTGRESQL_CONF="wal_keep_size=0|max_slot_wal_keep_size=0|max_wal_size=2MB|"
-                   "min_wal_size=2MB")
+                   POSTGRESQL_CONF="wal_keep_size=0|max_wal_size=2MB|min_wal_size=2MB")
     lose_what_only_the_last_member_has(lab, n1)
     lab.wait_primary(n1)
+    # Only now, because a checkpoint could have taken the WAL from the standby's first copy.
+    n1.sql("ALTER SYSTEM SET max_slot_wal_keep_size = 0", "SELECT pg_reload_conf()")
     order(n1, 900)
     n1.sql(*["SELECT pg_switch_wal()", "CHECKPOINT"] * 3)  # no WAL is left to compare
     n1.power_off()
