@@ -152,6 +152,8 @@ class Node:
         self.lab = lab
         self.name = f"n{number}"
         self.ip = f"{NET}.{10 + number}"
+        # A real machine keeps this address over a boot, and its neighbours' ARP caches stay right.
+        self.mac = f"02:00:00:00:01:{number:02x}"
         self.ns = f"{lab.prefix}-{self.name}"
         self.port = f"{lab.prefix}q{number}"
         self.dir = f"{lab.dir}/{self.name}"
@@ -171,7 +173,7 @@ class Node:
         sw = self.lab.switch
         run("ip", "netns", "add", self.ns)
         run("ip", "link", "add", self.port, "netns", sw, "type", "veth", "peer", "name", "eth0",
-            "netns", self.ns)
+            "address", self.mac, "netns", self.ns)
         run("ip", "-n", sw, "link", "set", self.port, "master", "br0", "up")
         run("ip", "-n", self.ns, "link", "set", "lo", "up")
         run("ip", "-n", self.ns, "addr", "add", f"{self.ip}/24", "dev", "eth0")
