@@ -21,7 +21,13 @@ BY_CHANCE = {"json /hawser/events .records[].code", "json hactl events [].code"}
 
 def at_rest(run, checkout):
     lab = furnished.found(run, checkout, gateways=1)
-    mixed.switch_over(lab, lab.nodes[1])
+
+    def records_last_mile():
+        """No release delays a switchover until the old primary has measured its WAL."""
+        for node in lab.nodes[:2]:
+            mixed.switch_over(lab, node)
+        return "carried_bytes" in lab.nodes[1].status()["reign"]
+    wait_for("a switchover with a last mile on record", records_last_mile, 120)
     clusters.wait_settled(lab)
     wait_for("the gateway to follow", lambda: lab.views()[0] == 0)
     return lab
