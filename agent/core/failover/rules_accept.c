@@ -15,7 +15,7 @@
 #include "store/state/reign_cause.h"
 #include "store/state/sync.h"
 
-#define LOSS_TEXT_MAX 220
+#define LOSS_TEXT_MAX 300 /* with two IPv6 addresses */
 
 /* It is not enough that this member does not hear the holder. Nor does it help to hear one that
  * reaches no majority, or that has no lease while Raft's leader chooses its successor. */

@@ -129,7 +129,7 @@ struct effect {
             int rc;
             uint8_t reason;       /* enum reason; 0 with HA_OK */
             struct err_part loss; /* of REASON_NEEDS_FORCE */
-            char text[240];
+            char text[340];
         } reply;
         struct {
             char address[HA_ADDRESS_MAX];
@@ -140,7 +140,7 @@ struct effect {
             uint8_t level;     /* enum log_level */
             uint16_t rule;     /* 0 = none */
             const char *event; /* a constant snake_case word */
-            char text[240];
+            char text[340];
         } log;
         struct {
             int status;
