@@ -7,12 +7,14 @@ DOCKER_SECONDS=15
 COPY_BYTES=$((2 << 20)) # more than Docker takes as a config or a secret
 
 # A question to a lost leader hangs long after the managers have elected another one, so it is asked again, for $1
-# seconds.
+# seconds. Ten seconds into an election Docker refuses instead, so a refusal after a hang is not final either.
 ask_swarm() {
-    local said status until=$((SECONDS + ${1:-40})) limit=4
+    local said status has_hung=0 until=$((SECONDS + ${1:-40})) limit=4
     doing "waiting for the leader of the Swarm"
     while status=0; said=$(timeout $limit docker node ls -q 2>&1 >/dev/null) || status=$?
-        ((status == 124 && SECONDS < until)); do
+        (((status == 124 || (status != 0 && has_hung)) && SECONDS < until)); do
+        has_hung=1
+        ((status == 124)) || sleep 1
         limit=$((SECONDS + 15 < until ? 4 : 15))
     done
     option[lost]='' said=${said:-Docker does not answer}

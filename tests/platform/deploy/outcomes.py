@@ -132,9 +132,10 @@ def under_auto_the_status_warns_only_of_a_file_that_has_changed():
 
 
 def a_question_to_a_lost_leader_is_repeated_aloud():
-    got, said = hawser_on_a_swarm(TWO, "secrets", HANGS="1")
-    if got != 0 or "... waiting for the leader of the Swarm" not in said:
-        yield f"{got}: {said}"
+    for election in "short", "long":
+        got, said = hawser_on_a_swarm(TWO, "secrets", HANGS=election)
+        if got != 0 or "... waiting for the leader of the Swarm" not in said:
+            yield f"a {election} election: {got}: {said}"
 
 
 def what_a_node_lacks_stops_only_what_is_new():

@@ -2,9 +2,10 @@
 
 The stack:  SERVICES (their names), SETTINGS (the file that deployed them), ENV, LEVEL, IMAGE,
             VOLUME, SECRETS ("file secret"), ARGS (of the job), TASKS (their error), KEPT_ID
-The Swarm:  LOST, HANGS, SILENT (paths), DOWN, LABELS, NO_SECRETS, SUBNET, HAS_VOLUME, MEMBER (a
-            database runs here), NEWEST ("" = no image of this release), PROBED and VOLUMES
-            ("state|node|error" of those probes), LOG, DEPLOYED (what a deployment prints)
+The Swarm:  LOST, HANGS ("long": and then refuses once), SILENT (paths), DOWN, LABELS, NO_SECRETS,
+            SUBNET, HAS_VOLUME, MEMBER (a database runs here), NEWEST ("" = no image of this
+            release), PROBED and VOLUMES ("state|node|error" of those probes), LOG, DEPLOYED (what
+            a deployment prints)
 The agents: JSON, AFTER (a deployment), MOVED (after a switchover), STATUS (as text), ANSWER (the
             exit status), DEAD (an address)
 TELLS chooses the commands of Docker that are added to the text. All are in the environment too.
@@ -131,6 +132,7 @@ def hawser_on_a_swarm(text, *words, terminal=None, **given):
         f.flush()
         if "HANGS" in given:
             engine.write("client", f'#!/bin/sh\n! mkdir "$0.hung" 2>&- || exec sleep 100\n'
+                                   f'[ "$HANGS" != long ] || ! mkdir "$0.refused" 2>&- || exit 1\n'
                                    f'exec {engine.env["CLIENT"]} "$@"\n', 0o755)
             engine.env["CLIENT"] = f"{engine.dir}/client"
         done = engine.run(*(words or ["check"]), "--env", f.name, terminal=terminal, **given)

@@ -358,8 +358,6 @@ def a_lost_primary_waits_for_the_redeploy_then_comes_back_as_a_replica(stack, no
     check(said.startswith("No primary") and old.name in said and "hactl switchover" in said, said)
     stack.primary = new
     stack.reader.edit(stack.variables())
-    # If the managers need a second ballot, Docker refuses meanwhile as if their majority were lost.
-    labs.wait_for("Swarm's leader", stack.lab.manager, 120)
     begun = labs.boottime_ns()
     stack.reader.type()
     first = writers.wait_acks(begun, new.ip, seconds=120)[0]
