@@ -429,10 +429,11 @@ the_loss_names_a_primary_whose_timeline_is_not_on_record(void **unused)
     assert_non_null(strstr(lab.nodes[N1].answer, ", and what 10.0.0.2 wrote: "));
 
     /* Two long addresses do not push the amount out of the answer. */
+    const char longest[] = "2001:db8a:1234:5678:9abc:def0:1234:5678";
     struct state *s = &lab.nodes[N1].core.state;
 
     for (uint32_t i = 0; i < s->n_history; i++) {
-        strcpy(s->history[i].holder_address, "2001:db8a:1234:5678:9abc:def0:1234:5678");
+        memcpy(s->history[i].holder_address, longest, sizeof longest);
     }
     type_accept(N1, false);
     assert_non_null(strstr(lab.nodes[N1].answer, " of WAL"));
