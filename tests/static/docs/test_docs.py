@@ -28,6 +28,7 @@ import subprocess
 import pytest
 
 import entries
+import released_links
 import statements
 import story
 import superuser_sql
@@ -53,8 +54,10 @@ def read(path):
 
 
 def anchors(path):
+    """Those of the headings, and the explicit ones that keep older links working."""
+    text = read(path)
     return {re.sub(r"[^\w\- ]", "", h).strip().lower().replace(" ", "-")
-            for h in re.findall(r"^#+ (.*)$", read(path), re.M)}
+            for h in re.findall(r"^#+ (.*)$", text, re.M)} | {*re.findall(r'<a id="(.*?)"', text)}
 
 
 def check_links():
@@ -215,6 +218,7 @@ CHECKS = {"links": check_links, "paths": check_paths,
           "suites": check_suites, "tests": check_tests, "ten years": story.check_story,
           "five pages": story.check_five_pages, "demo": check_demo,
           "entries": lambda: entries.check_entries(anchors(entries.PAGE)),
+          "released links": lambda: released_links.check_released_links(anchors),
           "rules": check_rules,
           "offered sql": lambda: superuser_sql.check_offered(documents()),
           "sessions": superuser_sql.check_sessions,
