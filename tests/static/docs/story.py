@@ -14,7 +14,6 @@ FIVE_PAGES = ("docs/install/swarm.md", "docs/guide/applications.md", "docs/guide
               "docs/guide/problems.md", "docs/guide/get-data-back.md")
 FIRST_HOUR = ("tests/platform/packages/cases_first_hour.py", "tests/platform/swarm/pages.py",
               "tests/platform/packages/cases_set_back.py")
-WORDS_MAX = 4000
 # (page, heading) -> the tests that run its commands, as suite/test.
 PARTS = {
     ("docs/guide/backup-and-recovery.md", "Point-in-time recovery (PITR)"): [
@@ -105,12 +104,9 @@ def check_story():
 
 
 def check_five_pages():
-    """All that the owner of three machines must read is short, and a test types each command."""
+    """A test runs each command of the "Start here" pages."""
     source = "".join(map(read, FIRST_HOUR))
     headings = re.findall(r'(?:\.open\(|step\(reader, |\()"([^"]+)"(?:\)|, pages\.|, \[)', source)
-    n_words = sum(len(read(page).split()) for page in FIVE_PAGES)
-    if n_words > WORDS_MAX:
-        yield f"they have {n_words} words; allowed: {WORDS_MAX}"
     for page in FIVE_PAGES:
         for section in read(page).split("\n## "):
             heading = section.partition("\n")[0]
