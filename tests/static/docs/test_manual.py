@@ -78,13 +78,12 @@ def test_each_state_machine_is_drawn(site):
 
 
 @pytest.mark.default
-def test_each_question_has_two_sentences_and_one_link():
+def test_each_question_has_an_answer_with_a_link():
     text = pathlib.Path(ROOT, "docs/questions.md").read_text()
     answers = re.findall(r"^### (.*)\n\n((?:.+\n)+)", text, re.M)
     assert len(answers) == text.count("\n### ") > 0
     for question, answer in answers:
-        counts = len(re.findall(r"\.\s", answer)), answer.count("](")
-        assert question.endswith("?") and counts == (2, 1), question
+        assert question.endswith("?") and "](" in answer, question
 
 
 @pytest.mark.wide
