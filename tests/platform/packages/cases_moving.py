@@ -84,7 +84,7 @@ def restarts_and_writes(app, act):
 
 def renew_password(lab, reader, app):
     old = password_of(reader)
-    restarts_and_writes(app, lambda: type_section(reader, "Looking in, and a new password"))
+    restarts_and_writes(app, lambda: type_section(reader, "Listing applications"))
     reader.shell("docker secret rm hawser_password_notes")  # as an interruption leaves it
     restarts_and_writes(app, lambda: reader.shell("deploy/hawser app password notes --new"))
     restarts_and_writes(app, app.deploy)
