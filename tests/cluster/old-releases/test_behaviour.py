@@ -15,7 +15,7 @@ from harness import ROOT
 
 ODD = ('shop.title="x"', "shop.motto=\u201cso\u201d")
 SETTINGS = "SELECT name, setting FROM pg_settings WHERE name !~ '^(ha_fence|hawser)[.]'"
-# docs/guide/upgrades.md announces each under "Coming from an older release".
+# docs/guide/older-releases.md announces each under "From 0.2.0 or earlier".
 ANNOUNCED = {"max_slot_wal_keep_size", "max_standby_streaming_delay", "max_standby_archive_delay"}
 ANNOUNCED |= {"authentication_timeout"}  # a longer limit refuses nobody who got in before
 ANNOUNCED_FOR_PRIMARY = {"wal_receiver_timeout", "wal_retrieve_retry_interval"}
