@@ -19,7 +19,7 @@ def clone(place):
            "-c", "user.email=test@example.org", "-c", "commit.gpgsign=false")
     labs.run(*git, "add", "--all")
     labs.run(*git, "commit", "-q", "-m", "the tree under test")
-    typed = pages.blocks("Making them", RELEASE)[0][1].replace("URL", f"file://{origin}")
+    typed = pages.blocks("Build the files", RELEASE)[0][1].replace("URL", f"file://{origin}")
     found = labs.run("bash", "-ec", f"{typed}pwd", cwd=place).stdout.strip()
     shutil.rmtree(origin)
     return found

@@ -89,7 +89,7 @@ class Import:
         return end(self.begin(script, **env), *wanted, status=status)
 
     def let_in(self):
-        print_sql, run_sql = commands("2. Let it in")
+        print_sql, run_sql = commands("2. Allow replication from the source")
         self.at_member(print_sql)
         self.at_source(run_sql)
 

@@ -35,7 +35,7 @@ def make(clone, command):
 @functools.cache
 def release(command=""):
     """Their directory; the clone is gone. They are kept while only tests change."""
-    command = command or pages.blocks("Making them", clones.RELEASE)[1][1].strip()
+    command = command or pages.blocks("Build the files", clones.RELEASE)[1][1].strip()
     if engines.missing():
         raise Missing(engines.missing())
     engines.sweep()
