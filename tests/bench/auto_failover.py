@@ -31,7 +31,8 @@ def require():
 def describe(timing):
     version = json.loads(labs.run(PROGRAM, "version", "--json").stdout)["pg_autoctl"]
     share = f"1/{DIVISORS[timing]} of " * (DIVISORS[timing] > 1)
-    return f"pg_auto_failover {version} has {share}its default time-outs, and a fourth node"
+    return (f"pg_auto_failover {version} was configured with {share}its default timeouts, and its "
+            "monitor ran on a fourth node")
 
 
 class AutoFailoverNode(labs.Node):

@@ -29,8 +29,9 @@ def require():
 def describe(timing):
     version = labs.run("patroni", "--version").stdout.split()[-1]
     settings = ", ".join(f"`{k}` {v}" for k, v in TIMINGS[timing].items()) or "its defaults"
-    return (f"Patroni {version} has {settings}, etcd on each node, no watchdog device, and an "
-            f"HAProxy that checks every {CHECK_MS} ms")
+    return (f"For this comparison, Patroni {version} was configured with {settings}. It used etcd "
+            "on each node, no watchdog device, and HAProxy with a health check every "
+            f"{CHECK_MS} ms")
 
 
 def spawn(undo, log, *command):

@@ -66,9 +66,10 @@ def harm_table(result):
 
 
 def text(result):
+    no_harm = "No system lost a confirmed write in these tests, and none ever had two primaries.\n"
     return "\n".join((outage_table(result, "usual"), outage_table(result, "direct"),
-                      harm_table(result) or "No cluster lost a write, or had a second primary.\n",
-                      textwrap.fill(result["notes"], 120) + "\n"))
+                      harm_table(result) or no_harm,
+                      *(textwrap.fill(note, 120) + "\n" for note in result["notes"].split("\n"))))
 
 
 def headline(result):

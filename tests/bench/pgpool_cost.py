@@ -98,13 +98,15 @@ class Bench:
             pairs = [(self.rate(self.ours.ip, gateways.PORT, role, "-C", "-f", "-"),
                       self.rate(self.primary.ip, 5432, role, "-C", "-f", "-")) for _ in self.runs]
             rates, cpus = ([ours[k] / direct[k] for ours, direct in pairs] for k in (0, 1))
-            yield f"logins a second / direct, {how}", rates, ">= 0.7", median(rates) >= 0.7
-            yield f"servers' CPU for one / direct, {how}", cpus, "<= 0.25", median(cpus) <= 0.25
+            yield f"logins per second / direct, {how}", rates, ">= 0.7", median(rates) >= 0.7
+            yield (f"PostgreSQL's CPU per login / direct, {how}", cpus, "<= 0.25",
+                   median(cpus) <= 0.25)
 
     def statements(self) -> Iterator[Row]:
         ratios = [self.rate(self.ours.ip, gateways.PORT, "listed", "-Sc4")[0]
                   / self.rate(self.hand.ip, gateways.PORT, "listed", "-Sc4")[0] for _ in self.runs]
-        yield "statements a second / Pgpool-II by hand", ratios, ">= 0.98", median(ratios) >= 0.98
+        yield ("statements per second / manually configured Pgpool-II", ratios, ">= 0.98",
+               median(ratios) >= 0.98)
 
     def spread(self) -> Iterator[Row]:
         shares = [max(self.ours.count_sessions(gateways.READ_PORT, 200).values()) / 200
@@ -183,6 +185,6 @@ def measure(events: list[str], args: argparse.Namespace,
         bench.lab.down(purge=True)
     for what, ratios, goal, is_met in rows:
         figures.record(what, "ratio", ratios)
-        print(f"{what:56s} {median(ratios):5.2f} ({min(ratios):.2f} to {max(ratios):.2f})  "
+        print(f"{what:64s} {median(ratios):5.2f} ({min(ratios):.2f} to {max(ratios):.2f})  "
               f"{goal:8s}{'' if is_met else 'MISSED'}")
     return all(row[3] for row in rows), {row[0]: row[1] for row in rows}

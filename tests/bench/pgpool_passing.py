@@ -57,7 +57,8 @@ class Bench(pgpool_cost.Bench):
                 sys.executable, "-c", BATCH, node.ip, str(node.sql_port), timeout=120,
                 env={**os.environ, "PGPASSWORD": gateways.APP}).stdout)
         ratios = [seconds(self.ours) / seconds(self.primary) for _ in self.runs]
-        yield "time of asyncpg's batch of 100,000 / direct", ratios, "<= 1.3", median(ratios) <= 1.3
+        yield ("time for an asyncpg batch of 100,000 rows / direct", ratios, "<= 1.3",
+               median(ratios) <= 1.3)
 
     def peaks_kb(self):
         """Of the children that have a client."""
@@ -83,7 +84,7 @@ class Bench(pgpool_cost.Bench):
                 pairs.append((before, *self.peaks_kb()))
         growth_kb = median(after - before for before, after in pairs)
         print(f"  a child grows by {growth_kb} kB")
-        yield ("a child's peak memory with a row of 500 MB / before",
+        yield ("peak memory of a process: after a 500 MB row / before it",
                [after / before for before, after in pairs], "+ 1 MB", growth_kb <= 1000)
 
 
