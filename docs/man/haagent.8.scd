@@ -2,7 +2,7 @@ haagent(8)
 
 # NAME
 
-haagent - keep one PostgreSQL of a highly available cluster
+haagent - manage one PostgreSQL server of a highly available Hawser cluster
 
 # SYNOPSIS
 
@@ -12,109 +12,143 @@ haagent - keep one PostgreSQL of a highly available cluster
 
 # DESCRIPTION
 
-*haagent* is the entry point of a task of the database service. It starts, monitors
-and stops the PostgreSQL in its container, agrees with the other agents which member
-is the primary, and fences its own server when that is not the primary. It is
-configured by environment variables; *haagent --help* lists all of them, and a mistyped
-one is refused. What *hactl settings* and *hactl tags* declare overrides them.
+*haagent* is Hawser's agent. One agent runs on each machine of a cluster, as the entry
+point of the database container or as a systemd service. It starts, monitors and stops the
+PostgreSQL server on its machine. The agents decide together which server is the primary,
+and each agent prevents its own server from confirming writes when it is not the primary.
 
-The minimal environment is
+You configure the agent with environment variables. Run *haagent --help* to list them all.
+The agent refuses to start if the name of one of its variables is misspelled. Values that
+you set with *hactl settings* or *hactl tags* override the environment variables.
+
+At a minimum, the agent needs the addresses of the database machines and the superuser's
+password. Use the same values on every machine:
 
 	PRIMARY_IP=10.0.0.11 REPLICAS_IP=10.0.0.12,10.0.0.13
 	POSTGRES_PASSWORD_FILE=/run/secrets/superadmin_pass
 
-the same on every node.
-
 # OPTIONS
 
 *--check* [_BYTES_]
-	Check the environment, and start nothing. This is the same check as at a start:
-	PostgreSQL's own programs check *POSTGRESQL_CONF*, *POSTGRESQL_CONF_FILE* and
-	*POSTGRES_INITDB_ARGS*.
-	Secrets, certificates, *HA_HBA_FILE*, *HA_IDENT_FILE*, init scripts, directories
-	and the state are checked too.
-	_BYTES_ is the memory of the machines that the environment is for, if the check
-	runs on a different machine.
+	Check the configuration and exit, without starting anything. The agent runs the same
+	checks as when it starts. It uses PostgreSQL's own programs to validate
+	*POSTGRESQL_CONF*, *POSTGRESQL_CONF_FILE* and *POSTGRES_INITDB_ARGS*. It also checks the
+	secrets, certificates, *HA_HBA_FILE*, *HA_IDENT_FILE*, init scripts, directories and its
+	saved state.
+
+	If you check a configuration that is intended for other machines, give the memory size
+	of those machines as _BYTES_.
 
 *--secret* _NAME_
-	Print the secret that this environment gives, or derives, for a purpose: cluster,
-	observer, operator, breakglass, pooler, pcp, replication or superuser.
+	Print one of the cluster's secrets, as it is given in the environment or derived from
+	it. _NAME_ is cluster, observer, operator, breakglass, pooler, pcp, replication or
+	superuser.
 
 *--health*
-	Exit 0 if this node's agent answers: the container's health check. It does not
-	check PostgreSQL, whose recovery may take hours. It uses TLS and accepts only
-	the certificate that this agent has in force, whose fingerprint is in *HA_RUN_DIR*.
+	Exit with status 0 if the agent on this machine responds. Docker uses this as the
+	container's health check. It does not check PostgreSQL, because a healthy recovery can
+	take hours. The check uses TLS and accepts only the agent's current certificate, whose
+	fingerprint is stored in the directory *HA_RUN_DIR*.
 
 *--version*, *--help*
-	Print the version, or the help.
+	Print the version or the help text.
 
 # SIGNALS
 
 *SIGTERM*
-	Stop as soon as the cluster can spare this member, and after a minute at the
-	latest. A primary hands over to a standby first, unless *HA_ON_STOP* is stop.
+	Stop the agent and PostgreSQL safely. The agent first waits, for up to one minute,
+	until the cluster can run without this machine. If this machine is the primary, a
+	standby takes over before it stops, unless *HA_ON_STOP* is set to stop.
 
 *SIGINT*
-	The same, without waiting until the cluster can spare this member.
+	Stop in the same way as for *SIGTERM*, but without waiting until the cluster can run
+	without this machine.
 
 *SIGHUP*
-	Make PostgreSQL reload its settings, as *hactl reload* does. The result is in
-	the log (_ev=reload_). The agent reads the files of its secrets again
-	(_ev=secrets_), and keeps all as they were if it refuses one. The same goes for
-	*POSTGRESQL_CONF_FILE* (_ev=settings_), and for
-	*HA_SETTINGS_FILE* (_ev=agent_settings_). *HA_HBA_FILE*, *HA_IDENT_FILE* and the
-	password files of declared roles are read again, too. It reads its environment only
-	at its start.
+	Make PostgreSQL reload its configuration, as *hactl reload* does. The agent logs the
+	result with _ev=reload_. It does not read its environment variables again, because it
+	reads them only when it starts.
 
-Others
-	Ignored and logged (_ev=signal_), including *SIGQUIT*: PostgreSQL ends with the
-	agent, so no other signal should stop the agent by accident.
+	On *SIGHUP*, the agent also rereads its secret files (logged with _ev=secrets_),
+	*POSTGRESQL_CONF_FILE* (_ev=settings_) and *HA_SETTINGS_FILE* (_ev=agent_settings_). If
+	it rejects one secret, it keeps all previous secrets. If it rejects a settings file, it
+	keeps all previous settings from that file. It also rereads *HA_HBA_FILE*,
+	*HA_IDENT_FILE* and the password files of the roles that Hawser manages.
+
+Other signals
+	The agent ignores other signals, including *SIGQUIT*, and logs them with _ev=signal_.
+	PostgreSQL stops whenever the agent exits, so an accidental signal must not stop the
+	agent.
 
 # SYSTEMD
 
-As a service of _Type=notify_, the agent reports that it is ready when it listens, and
-then once a second that it is alive. If the unit has _WatchdogSec=_, the agent adds
-*HA_LEASE_MS* and *HA_LAPSE_MS* to that time. Debian's package has such a unit,
-_hawser-agent.service_.
+The agent can run as a systemd service of _Type=notify_, such as _hawser-agent.service_ in
+Hawser's Debian package. It reports that it is ready as soon as it listens for connections.
+It then notifies systemd's watchdog once a second. If the unit sets _WatchdogSec=_, the
+agent extends that timeout by the values of *HA_LEASE_MS* and *HA_LAPSE_MS*.
 
 # FILES
 
 _/var/lib/hawser_
-	The agent's durable state (*HA_STATE_DIR*). A member that loses it rejoins as a
-	new member.
+	The agent's persistent state. The variable *HA_STATE_DIR* changes the location. If a
+	machine loses this directory, it rejoins the cluster as a new member.
 
 _/var/lib/hawser/postgresql-log_
-	PostgreSQL's log, with *HA_POSTGRES_LOG*=file.
+	PostgreSQL's log, if you have set *HA_POSTGRES_LOG*=file.
 
 _/docker-entrypoint-initdb.d_
-	Scripts that run once, as in the official postgres image (*HA_INITDB_SCRIPTS*).
+	Scripts that run once when the database is created, as in the official postgres image.
+	The variable *HA_INITDB_SCRIPTS* changes the location.
 
 _/run/hawser_
-	Sockets and the lease page (*HA_RUN_DIR*).
+	Sockets, and the file through which the agent tells PostgreSQL how long it may act as
+	the primary. The variable *HA_RUN_DIR* changes the location.
 
 # EXIT STATUS
 
-0 after a stop by a signal. 1 after an error, which the last line of the log describes.
-2 for wrong arguments. 3 if the state directory, or what the other members write, is of
-another version that this program cannot read; the log names the image to start.
+*0*
+	The agent was stopped by a signal.
 
-The agent runs with three helpers, whose statuses appear in the log or as the container's:
+*1*
+	An error occurred. The last line of the log describes it.
+
+*2*
+	The command-line arguments are invalid.
+
+*3*
+	The state directory, or data from the other agents, was written by a version of Hawser
+	that this program cannot read. The log shows which image to start instead.
+
+# HELPER PROGRAMS
+
+The agent works with three helper programs. You might see their exit statuses in the log,
+or as the exit status of the container. Each of them exits with status 2 if its arguments
+are invalid.
 
 *hainit*
-	The container's first process. The agent's status, or 128 plus the signal that killed
-	it. 127 if it cannot be started. 2 for wrong arguments.
+	The first process in the container, which starts the agent. It exits with the agent's
+	exit status. If a signal killed the agent, the status is 128 plus the number of the
+	signal. The status is 127 if the agent cannot be started.
 
 *haguard*
-	Between the agent and PostgreSQL. It ends as the postmaster did, with its status or by
-	its signal. 1 if that cannot be started. 2 for wrong arguments. With *--certify*, 0 if
-	all members have the death certificate, and otherwise 1.
+	The process between the agent and PostgreSQL. It exits in the same way as PostgreSQL's
+	main process did, with the same status or by the same signal. The status is 1 if
+	PostgreSQL cannot be started.
+
+	With the option *--certify*, *haguard* sends the other machines proof that the agent and
+	its PostgreSQL server have stopped. It exits with status 0 if all machines have received
+	this proof, and with 1 otherwise.
 
 *habackup*
-	Backups and the WAL archive. 0 for success. 1 after an error, which its last line
-	describes. 2 for wrong arguments. 3 if a backup was made, but has damaged pages, the
-	archive has a hole, or older backups could not be removed. As *archive_command* and
-	*restore_command* it ends with the status of *pgbackrest*(1). During a restore, 1 means
-	that the archive lacks the file, and 200 that it cannot be read, which ends recovery.
+	The program that takes backups and archives WAL. It exits with status 0 on success, and
+	with 1 after an error, which the last line of its output describes. The status 3 means
+	that a backup was taken, but there is a problem: the backup contains damaged pages, the
+	WAL archive has a gap, or older backups could not be deleted.
+
+	When PostgreSQL runs *habackup* as its *archive_command* or *restore_command*, it exits
+	with the status of *pgbackrest*(1). During a restore, the status 1 means that the file is
+	not in the archive. The status 200 means that the file cannot be read, which aborts the
+	recovery.
 
 # SEE ALSO
 

@@ -2,7 +2,7 @@ hactl(1)
 
 # NAME
 
-hactl - query and control the agents of a PostgreSQL cluster
+hactl - show and control a Hawser PostgreSQL cluster
 
 # SYNOPSIS
 
@@ -10,20 +10,30 @@ hactl - query and control the agents of a PostgreSQL cluster
 
 # DESCRIPTION
 
-*hactl* uses the HTTP API of the agents. It asks all known agents at once, and uses
-the answer with the newest reign: an agent that is isolated knows an older one.
+*hactl* is the command-line tool for Hawser. It shows the state of a cluster and changes it,
+for example to move the primary or to change a PostgreSQL setting. It uses the HTTP API of
+the agents, which are the Hawser processes that run on each machine.
 
-It uses TLS and verifies each agent, with *HA_TLS_CA_FILE* or with the CA that the
-agent proves by a secret. With neither it can only read, and warns that nothing is
-verified. It never falls back to plain HTTP: an agent of level 1 has to be named as
-http://_HOST_:_PORT_. Control characters in answers are printed as question marks.
+*hactl* contacts all known agents at the same time. An agent that is cut off from the others
+can have outdated information. *hactl* therefore uses the response of the agent that knows
+about the most recent change of the primary.
 
-The command lines of *patronictl* work too. _CLUSTER_ may be left out; if it is given,
-it must be the name of the agents' cluster (*HA_SCOPE*).
+*hactl* connects with TLS and verifies the identity of each agent. For this, it needs either
+the CA certificate in *HA_TLS_CA_FILE*, or one of the cluster's secrets, with which an agent
+can prove its CA. Without either, *hactl* can only read information, and it warns that the
+agents are not verified.
 
-If standard input and standard error are a terminal, a switchover, restart, reload,
-reinit, flush, recovery, expulsion or *edit-config* is done only after a yes, or with
-*--force*. Without a terminal nothing is asked.
+*hactl* never falls back to plain HTTP automatically. To contact an old agent that does not
+support TLS (protocol level 1), give its address as http://_HOST_:_PORT_. To protect your
+terminal, *hactl* prints control characters in an agent's response as question marks.
+
+*hactl* also accepts the command lines of Patroni's *patronictl*. The argument _CLUSTER_ is
+optional. If you give it, it must match the name of the cluster, which is set by the
+variable *HA_SCOPE*.
+
+In a terminal, *hactl* asks for confirmation before a switchover, restart, reload, reinit,
+flush, recovery, expulsion or *edit-config*. Add *--force* to skip the question. If standard
+input or standard error is not a terminal, for example in a script, *hactl* does not ask.
 
 # VERBS
 
@@ -923,60 +933,103 @@ All verbs take these. A verb refuses any other option that is not listed with it
 # ENVIRONMENT
 
 *HA_URL*, *PRIMARY_IP*, *REPLICAS_IP*, *WITNESS_IPS*, *READER_IPS*, *NODE_IP*, *HA_HTTP_PORT*
-	The agents to ask.
+	The addresses and the port of the agents that *hactl* contacts.
 
 *HA_OBSERVER_SECRET_FILE*, *HA_OPERATOR_SECRET_FILE*, *HA_BREAKGLASS_SECRET_FILE*
-	The secrets that sign requests, as the agents have them. An observer may use
-	*audit* and *plan* and read the settings; an operator may also change the cluster;
-	*failover*, *recover*,
-	*accept*, *expel* and *readmit* need breakglass. The weakest that is enough is used.
+	The files with the secrets that authenticate requests. They must contain the same
+	secrets that the agents use. *hactl* uses the least privileged secret that is sufficient
+	for the command.
+
+	The observer secret allows you to read the settings, and to run *audit* and *plan*. The
+	operator secret also allows you to change the cluster. The emergency commands *failover*,
+	*recover*, *accept*, *expel* and *readmit* require the breakglass secret.
 
 *HA_CLUSTER_SECRET_FILE*, *POSTGRES_PASSWORD_FILE*
-	What those are derived from, where the agents are not given them.
+	The files with the cluster secret and the superuser's password. If the agents have no
+	separate observer, operator and breakglass secrets, those secrets are derived from these
+	files.
 
 *HA_NODE_LABELS*
-	For *declare*: the tags that labels of nodes give, as _ADDRESS_/_NAME_=_VALUE_ with
-	spaces between, or none. They replace those that labels gave before.
+	The tags that *hactl declare* sets from the labels of Swarm nodes. The value is a
+	space-separated list of _ADDRESS_/_NAME_=_VALUE_, or the word none. These tags replace all
+	tags that came from labels before.
 
 *HA_TLS_CA_FILE*
-	The only CAs to believe. In a member's environment it counts only together with
-	*HA_TLS_CERT_FILE*, since the agents use their own CA otherwise.
+	A file with the only CA certificates that *hactl* trusts. On a machine of the cluster,
+	this variable is used only if *HA_TLS_CERT_FILE* is set too, because the agents otherwise
+	use their own CA.
 
 *HA_TLS_CERT_FILE*, *HA_TLS_KEY_FILE*
-	A client certificate, and its key unless that is in the same file. With the cluster
-	secret, hactl makes one by itself when an agent demands it.
+	A client certificate and its private key. You can omit the key file if the certificate
+	file contains the key. If an agent requires a client certificate and *hactl* has the
+	cluster secret, it creates a certificate automatically.
 
 *HACTL_AS*, *HACTL_START*, *HACTL_SERVICE*, *HACTL_CAUSE*
-	For the advice that hactl prints in scripts: the command that an operator types instead
-	of _hactl_, the one that starts a node again (its address follows), the service of
-	systemd that runs the agents (docker), and a hint that replaces these two.
+	Scripts that call *hactl* can set these variables to adapt the commands that *hactl*
+	suggests in its advice.
+
+	*HACTL_AS* is the command that the user should run instead of _hactl_. *HACTL_START* is the
+	command that starts a stopped node, to which *hactl* appends the node's address.
+	*HACTL_SERVICE* is the systemd service that runs the agents, by default docker.
+	*HACTL_CAUSE* is a hint that *hactl* prints instead of suggesting how to start a node.
 
 *HACTL_PLANNED*, *HACTL_CONSENT_UNTIL*
-	_deploy/hawser_ sets them for its job. *declare* is no consent to lose commits if the
-	first is not empty, or after the Unix time in the second.
-
-Installed from Debian's package, hactl also gets the variables of
-_/etc/hawser/hawser.env_, and the secrets that the caller may read: *hawser-node*(8).
+	The script _deploy/hawser_ sets these variables to prevent accidental data loss during a
+	deployment. Normally, running *hactl declare* after the primary has failed allows a standby
+	to take over even if commits are lost. It does not allow that loss if *HACTL_PLANNED* is
+	not empty, or after the Unix time in *HACTL_CONSENT_UNTIL*.
 
 *NO_COLOR*, *TERM*, *VISUAL*, *EDITOR*, *TMPDIR*
-	As usual.
+	These standard variables control colors, the text editor and the directory for temporary
+	files.
+
+If you installed Hawser from the Debian packages, *hactl* automatically reads the variables
+in _/etc/hawser/hawser.env_. It also uses the secrets that the current user is allowed to
+read. See *hawser-node*(8).
 
 # EXIT STATUS
 
-0 yes, done; 1 no, not yet; 2 wrong usage; 3 no agent answers; 4 refused; 5, of
-*status* only: there is a primary, but the cluster is not ready for a failover.
+*0*
+	The command succeeded, or the answer is yes.
+
+*1*
+	The answer is no, or the action has not finished yet.
+
+*2*
+	The command-line arguments are invalid.
+
+*3*
+	No agent responded.
+
+*4*
+	The request was refused.
+
+*5*
+	Only for *hactl status*: the cluster has a primary, but is not ready for a failover.
 
 # EXAMPLES
 
+Show which machine is the primary:
+
 	hactl leader
+
+Make the machine n2 the primary:
 
 	hactl switchover n2
 
+At 03:00 UTC, restart the servers that need a restart to apply changed settings:
+
 	hactl restart --pending --at 03:00Z
+
+Change a PostgreSQL setting on all machines:
 
 	hactl settings set work_mem=16MB
 
+Choose the primary from a deployment script, and wait until it accepts writes:
+
 	hactl declare 10.0.0.12 --wait --number 7
+
+Connect to the primary with psql:
 
 	psql "$(hactl uri)"
 

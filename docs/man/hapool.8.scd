@@ -2,7 +2,7 @@ hapool(8)
 
 # NAME
 
-hapool - run a PgBouncer or Pgpool-II that follows Hawser's primary
+hapool - run PgBouncer or Pgpool-II as a gateway to Hawser's current primary
 
 # SYNOPSIS
 
@@ -10,61 +10,87 @@ hapool - run a PgBouncer or Pgpool-II that follows Hawser's primary
 
 # DESCRIPTION
 
-*hapool* writes the configuration of a pooler, waits until the agents report a primary,
-starts the pooler, and keeps it pointed at the primary. It is configured by environment
-variables. *HA_GATEWAY* is pgbouncer or pgpool. *PRIMARY_IP*, *REPLICAS_IP*,
-*HA_POOLER_SECRET_FILE* and, for Pgpool-II, *PCP_PASSWORD_FILE* must be as the agents have
-them. Hawser's page reference/configuration.md lists the others.
+*hapool* runs a connection pooler, PgBouncer or Pgpool-II, as the gateway through which
+applications connect to a Hawser cluster. It writes the pooler's configuration, waits until
+the cluster has a primary, and starts the pooler. When the primary changes, *hapool* directs
+the pooler to the new one.
 
-Debian's package runs it as _hawser-pgbouncer.service_ or _hawser-pgpool.service_. There
-it reports to systemd that it is ready while it still waits for a primary, and adds 30
-seconds to the unit's _WatchdogSec=_. The pooler runs as the user hawser-gateway if there
-is one, and otherwise as postgres.
+You configure *hapool* with environment variables. Set *HA_GATEWAY* to pgbouncer or pgpool
+to choose the pooler. The variables *PRIMARY_IP*, *REPLICAS_IP* and *HA_POOLER_SECRET_FILE*
+must match the configuration of the database machines. For Pgpool-II, *PCP_PASSWORD_FILE*
+must match too. The page reference/configuration.md of Hawser's manual lists all variables.
+
+Hawser's Debian package runs *hapool* as the systemd service _hawser-pgbouncer.service_ or
+_hawser-pgpool.service_. The service reports that it is ready even while it is still waiting
+for a primary, and it extends the unit's _WatchdogSec=_ timeout by 30 seconds. The pooler
+runs as the user hawser-gateway if that user exists, and otherwise as postgres.
 
 # OPTIONS
 
 *--check*
-	Check the environment, and start nothing.
+	Check the configuration and exit, without starting anything.
 
 *--health*
-	Exit 0 if the pooler answers, and print where it leads. With Pgpool-II, the query must
-	also have passed it by, unless a setting prevents that.
+	Send a test query through the pooler, and print which server each port routes to. Exit
+	with status 0 if the pooler responds. With Pgpool-II, the check also verifies that the
+	query was forwarded without being interpreted, unless one of your settings requires
+	Pgpool-II to interpret queries.
 
 # THE PRELOADED LIBRARY
 
-*hapool* preloads a library into the pooler, which replaces some of the pooler's calls.
-It refuses to start a series after Pgpool-II 4.7, and a build that does
-not import each of those calls. With *HAPOOL_PRELOAD=off* it starts such a pooler without
-the library, at this price:
+*hapool* loads a library into the pooler, which changes the pooler's behavior by replacing
+some of its function calls. The library works only with compatible poolers. *hapool*
+therefore refuses to start a Pgpool-II version later than 4.7.x, or any build of a pooler
+that does not import all of those functions.
 
-- Pgpool-II interprets each session's messages, so writes can be lost.
-- Pgpool-II does not verify the servers, and sends passwords also to one that declines
-  TLS. Use it only on a network that you trust.
-- Pgpool-II ignores *PGPOOL_SCRAM=all*, so its clients need TLS.
-- Pgpool-II reuses no connection, refuses a client too many at once, and needs a restart
-  for a new certificate. Its errors at a login name no cause, and with 4.6 a server's
-  warning ends a login. While many logins fail, it may not follow a new primary.
-- PgBouncer may send a cancel request at its read port to the wrong standby.
-- Refused logins are logged only as far as the pooler does so, without a limit. A hostssl
-  rule of the servers does not demand TLS from the pooler's clients.
+If you must run an incompatible pooler, set *HAPOOL_PRELOAD=off* to start it without
+Hawser's library. This has serious disadvantages:
+
+- Pgpool-II interprets the messages of every connection instead of forwarding them
+  unchanged, which can lose writes.
+- Pgpool-II does not verify the identity of the database servers, and sends passwords even
+  to a server that refuses TLS. Use it only on a network that you trust.
+- Pgpool-II ignores the setting *PGPOOL_SCRAM=all*, so its clients must use TLS.
+- Pgpool-II does not reuse database connections. When it is full, it refuses new clients
+  immediately instead of letting them wait.
+- Pgpool-II must be restarted to load a new certificate.
+- Pgpool-II's login errors do not include the cause. In version 4.6, a login fails if the
+  database server sends a warning.
+- Pgpool-II might not switch to a new primary while many logins are failing.
+- On its read port, PgBouncer might send a request to cancel a query to the wrong standby.
+- Refused logins appear in the log only if the pooler itself logs them, and there is no
+  limit on the number of these messages.
+- A hostssl rule in PostgreSQL's access rules does not force the pooler's clients to use
+  TLS.
 
 # SIGNALS
 
 *SIGTERM*, *SIGINT*, *SIGQUIT*
-	Stop, after clients have had *PGBOUNCER_DRAIN_MS* or *PGPOOL_DRAIN_MS* to leave.
+	Stop the pooler. Connected clients first get time to disconnect, as set by the variable
+	*PGBOUNCER_DRAIN_MS* or *PGPOOL_DRAIN_MS*.
 
 *SIGHUP*
-	Read the files of secrets and certificates again, and reload the pooler.
+	Read the secret files and certificates again, and reload the pooler.
 
 # FILES
 
 _/run/hapool_
-	The pooler's configuration and sockets (*HAPOOL_RUN_DIR*).
+	The pooler's configuration and sockets. The variable *HAPOOL_RUN_DIR* changes the
+	location.
 
 # EXIT STATUS
 
-0 after a stop by a signal. 1 after an error, which the last line describes. 2 for wrong
-arguments. If the pooler ends by itself, its status, or 128 plus the signal that killed it.
+*0*
+	*hapool* was stopped by a signal.
+
+*1*
+	An error occurred. The last line of the output describes it.
+
+*2*
+	The command-line arguments are invalid.
+
+If the pooler exits unexpectedly, *hapool* exits with the pooler's status. If a signal killed
+the pooler, the status is 128 plus the number of the signal.
 
 # SEE ALSO
 

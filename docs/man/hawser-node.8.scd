@@ -12,52 +12,81 @@ hawser-node - set up and restart Hawser on a Debian machine
 
 # DESCRIPTION
 
-*hawser-node* turns the files in _/etc/hawser_ into the environment of Hawser's programs.
-_SERVICE_ is agent, pgbouncer or pgpool. All commands but *exec* need root.
+*hawser-node* manages Hawser on a machine where it is installed from the Debian packages. It
+creates the configuration in _/etc/hawser_, and passes that configuration to Hawser's
+programs as environment variables. All commands except *exec* must be run as root.
+
+Some commands take the name of a _SERVICE_. Use agent for the process that manages
+PostgreSQL. Use pgbouncer or pgpool for the gateway that applications connect to.
 
 *init* _DATABASES_ [_WITNESSES_]
-	Add the members and the settings of a new installation to _hawser.env_. Each list has
-	addresses with commas; the first database is the primary. Run it on each machine. It
-	changes nothing if the file names a primary already.
+	Write the addresses of the cluster's machines and the settings of a new installation to
+	_hawser.env_. Run this command on each machine. It changes nothing if the file already
+	specifies a primary.
+
+	_DATABASES_ is a comma-separated list of the IP addresses of the database machines, with
+	the primary first. _WITNESSES_ is a comma-separated list of machines that vote but have no
+	database.
 
 *secrets*
-	Create random secrets for a new cluster. Run it on one machine, and copy the files to
-	the others. It changes nothing if there is a secret already.
+	Generate random passwords and keys for a new cluster. Run this command on one machine
+	only, and copy the resulting files to the others. It changes nothing if any secret
+	already exists.
 
 *check* [_SERVICE_]
-	Check everything that a start of the service (default: agent) would, and start nothing.
+	Check whether the service could start with the current configuration, without starting
+	it. The default service is agent.
 
 *restart*
-	Restart the agent and its PostgreSQL as soon as the cluster can spare this member,
-	and wait until it is back. Members that ask at the same time take turns. Nothing is
-	restarted if *check* fails. An upgrade of Hawser's or PostgreSQL's packages does the
-	same in the background, as _hawser-restart.service_.
+	Safely restart Hawser's agent and its PostgreSQL server. The command waits until the
+	cluster can run without this machine, restarts the agent, and waits until it is running
+	again. If you run it on several machines at the same time, they restart one at a time.
+	Nothing is restarted if *hawser-node check* fails.
+
+	When you upgrade the packages of Hawser or PostgreSQL, the systemd unit
+	_hawser-restart.service_ automatically performs this safe restart in the background.
 
 *run* _SERVICE_
-	Become that service. The units of systemd use this.
+	Run the service in the foreground, in place of the *hawser-node* process. Hawser's systemd
+	units use this command.
 
 *upgraded*
-	Start _hawser-restart.service_ if the agent or its PostgreSQL runs files that have been
-	replaced, and name the gateways that do. The packages call this.
+	Check whether a package upgrade has replaced any programs that are still running. If the
+	agent or PostgreSQL is affected, start _hawser-restart.service_. If a gateway is affected,
+	only print its name. The Debian packages run this command automatically.
 
 *exec* _COMMAND_...
-	Run a command with the variables of _hawser.env_ and the secrets that the caller may
-	read. Variables that are already set stay as they are. *hactl* is started this way.
+	Run a command with the variables from _hawser.env_, and with the secrets that the current
+	user is allowed to read. Variables that are already set in the environment keep their
+	values. The Debian package starts *hactl* in this way.
 
 # FILES
 
 _/etc/hawser/hawser.env_
-	Lines of NAME=value, without quotes; *haagent --help* lists the names.
+	The configuration of this machine. Each line has the form NAME=value, without quotes.
+	Run *haagent --help* to list the available variables.
 
 _/etc/hawser/secrets/_
-	A file for each secret: superadmin_pass, replication_pass, ha_secret, observer_secret,
-	operator_secret, breakglass_secret, pooler_secret and pcp_pass. The passwords of
-	declared roles are in its directory _roles_, and secret variables of other programs,
-	such as pgBackRest, in _env_.
+	The cluster's passwords and keys, with one file for each: superadmin_pass,
+	replication_pass, ha_secret, observer_secret, operator_secret, breakglass_secret,
+	pooler_secret and pcp_pass.
+
+_/etc/hawser/secrets/roles/_
+	The password files of the database roles that Hawser manages.
+
+_/etc/hawser/secrets/env/_
+	Secret environment variables for other programs, such as the backup tool pgBackRest.
 
 # EXIT STATUS
 
-0 done; 1 failed or refused, with the reason on standard error; 2 wrong usage.
+*0*
+	The command succeeded.
+
+*1*
+	The command failed or was refused. The reason is printed on standard error.
+
+*2*
+	The command-line arguments are invalid.
 
 # SEE ALSO
 
