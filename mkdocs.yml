@@ -23,29 +23,29 @@ markdown_extensions:
 nav:
   - Overview: index.md
   - Start here:
-      - Install: install/swarm.md
+      - "Tutorial: install on Docker Swarm": install/swarm.md
       - Connect your application: guide/applications.md
-      - Routine work: guide/maintenance.md
-      - When something is wrong: guide/problems.md
-      - Get data back: guide/get-data-back.md
+      - Routine maintenance: guide/maintenance.md
+      - Diagnose and fix a problem: guide/problems.md
+      - Restore data from a backup: guide/get-data-back.md
   - Concepts: concepts.md
   - Limits: limits.md
   - Other ways to install:
-      - Make the release files: install/release.md
-      - The stack in detail: install/swarm-by-hand.md
-      - On Debian: install/debian.md
-      - With Compose: install/compose.md
-      - From source: install/source.md
-      - Build other images: install/images.md
-  - Move in and out:
+      - Try Hawser with Docker Compose: install/compose.md
+      - Build the release files: install/release.md
+      - Customize the Swarm stack: install/swarm-by-hand.md
+      - Customize the Docker images: install/images.md
+      - Install with Debian packages: install/debian.md
+      - Install from source: install/source.md
+  - Migrate:
       - Import a running server: install/import.md
       - From Patroni or the official image: install/migrating.md
       - From migasfree-swarm: install/migasfree.md
-      - Move out to a plain PostgreSQL: install/moving-out.md
+      - Move to a plain PostgreSQL server: install/moving-out.md
   - Connect:
       - Choose a gateway: guide/connections.md
       - Read fresh data on standbys: guide/fresh-reads.md
-      - Use a floating address: install/vip-manager.md
+      - Use a floating IP address: install/vip-manager.md
   - Configure:
       - Run hactl: guide/hactl.md
       - Change settings: guide/settings.md
@@ -54,23 +54,25 @@ nav:
       - Restrict access: guide/access.md
       - Secure the cluster: guide/security.md
   - Replicate:
-      - Lose no commit: guide/replication.md
+      - Turn on synchronous replication: guide/replication.md
       - Add read replicas: guide/read-replicas.md
       - Tag and cascade standbys: guide/tags.md
       - Delay a standby: guide/delayed-standby.md
-      - Replicate logically: guide/logical-replication.md
+      - Use logical replication: guide/logical-replication.md
   - Operate:
-      - Fail over, or move the primary: guide/failover.md
-      - Get notified: guide/notifications.md
-      - Monitor: guide/monitoring.md
-      - Disk full and wraparound: guide/disk-full.md
-      - Find the cause of lag: guide/lag.md
+      - Fail over or move the primary: guide/failover.md
+      - Get notified about problems: guide/notifications.md
+      - Monitor the cluster: guide/monitoring.md
+      - Fix a full disk or wraparound: guide/disk-full.md
+      - Find the cause of replication lag: guide/lag.md
       - Add nodes, replace servers, change IP addresses: guide/members.md
       - Shut down for a power cut: guide/power-cut.md
-      - Upgrade: guide/upgrades.md
+      - Upgrade Hawser or PostgreSQL: guide/upgrades.md
+      - Update from a release before 0.4.0: guide/older-releases.md
   - Back up and recover:
       - Back up and restore: guide/backup-and-recovery.md
-      - Get diverged commits back: guide/diverged.md
+      - Find and repair corrupted data: guide/scrub.md
+      - Recover commits after a failover: guide/diverged.md
       - Recover from a disaster: guide/disaster-recovery.md
   - Questions and answers: questions.md
   - Troubleshooting: troubleshooting.md
@@ -78,13 +80,13 @@ nav:
       - Variables: reference/configuration.md
       - hactl: reference/hactl.md
       - Metrics: reference/metrics.md
-      - Bounds on vacuum and disks: reference/bounds.md
+      - Limits on vacuum delay and disk use: reference/bounds.md
       - Findings: reference/findings.md
       - Rules: reference/rules.md
       - HTTP API: reference/http-api.md
-      - Refusals: reference/refusals.md
+      - Reasons for refused requests: reference/refusals.md
       - Patroni's API: reference/patroni-api.md
-      - What gateways change: reference/gateway-differences.md
+      - Differences through a gateway: reference/gateway-differences.md
       - Performance: performance.md
       - Changelog: changelog.md
   - Internals:

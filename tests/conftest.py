@@ -30,6 +30,7 @@ def pytest_addoption(parser):
     for flag in ("--full", "--resume", "--keep", "--named"):
         add(flag, action="store_true")
     add("--screenshots", help="write the pictures of the documents into this directory")
+    add("--write-output", action="store_true", help="rewrite the manual's outdated output blocks")
     add("--bookworm", action="store_true", help="swarm: with the images of Debian 12")
     add("--record", action="store_true", help="releases: write interface.txt anew")
     add("--reps", type=int, default=0, help="fence: repeat each fault so often")

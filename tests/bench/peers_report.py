@@ -52,6 +52,14 @@ def outage_table(result, client):
         for event in events_of(result)])
 
 
+def error_table(result):
+    seen = result["seen"]
+    return markdown(["errors at the usual client, median", *seen], [
+        [EVENTS[event], *(f"{statistics.median_high(run['errors'] for run in runs[event]):,}"
+                          for runs in seen.values())]
+        for event in events_of(result)])
+
+
 def harm_table(result):
     """"" if nothing went wrong."""
     def harm(runs):
@@ -68,19 +76,8 @@ def harm_table(result):
 def text(result):
     no_harm = "No system lost a confirmed write in these tests, and none ever had two primaries.\n"
     return "\n".join((outage_table(result, "usual"), outage_table(result, "direct"),
-                      harm_table(result) or no_harm,
+                      error_table(result), harm_table(result) or no_harm,
                       *(textwrap.fill(note, 120) + "\n" for note in result["notes"].split("\n"))))
-
-
-def headline(result):
-    def cell(runs):
-        errors = statistics.median_high(run["errors"] for run in runs)
-        lost = sum(run["lost"] for run in runs)
-        return f"{outage(runs, 'usual', has_range=False)} / {errors:,} / {lost:,}"
-    seen = result["seen"]
-    return markdown(["seconds without writes / errors / lost commits", *seen], [
-        [EVENTS[event], *(cell(runs[event]) for runs in seen.values())]
-        for event in events_of(result)])
 
 
 def x_of(seconds):
@@ -134,6 +131,5 @@ def replace(page, name, content, program="peers"):
 
 def write(result):
     replace("docs/performance.md", "outages", text(result))
-    replace("README.md", "outages", headline(result))
     with open(f"{ROOT}/docs/images/outages.svg", "w", encoding="utf-8") as f:
         f.write(picture(result))

@@ -65,6 +65,7 @@ class Place:
         self.is_wanted = args.full or name in args.names
         self.is_kept = args.keep
         self.pictures = getattr(args, "screenshots", None)
+        self.writes_output = getattr(args, "write_output", False)
         self.notes = []
 
     def call(self, function):

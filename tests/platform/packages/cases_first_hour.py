@@ -99,6 +99,8 @@ def prepare(lab, reader, nas):
 def deploy(lab, reader, nas):
     n_before = len(nas.messages())
     said = reader.shell(step(reader, "4."), seconds=900)
+    status = reader.next_block("").strip()
+    cases_release.wait_said(reader, status, "Ready for a failover")
     for text in ("restored in a drill within", "test message was delivered",
                  "none is lost with the primary's machine (HA_SYNC=quorum)"):
         check(text in said, f"no {text!r} in: {said}")
@@ -113,7 +115,7 @@ def deploy(lab, reader, nas):
 def add_application(lab, reader):
     first = lab.nodes[0]
     databases, add = tasks(first, "database"), step(reader, "5.")
-    reader.shell(f"{add} >shop.yml")
+    reader.shell(add)
     app = neighbours.Miniflux(lab, read(f"{reader.dir}/shop.yml"), lab.nodes[2])
     gateways = tasks(first, "pgpool")
     check("keeps its password" in reader.shell(add), "a repetition is not named")
@@ -161,11 +163,13 @@ def check_logins(lab, reader):
 
 
 def do_routine_work(lab, reader):
-    reader.open("Typing hactl", pages.ROUTINE)
+    reader.open("Setting up the hactl", pages.ROUTINE)
     reader.functions = reader.next_block("")
     reader.open("Changing a setting", pages.ROUTINE)
-    check("in force" in reader.type(), "the setting is not taken")
-    reader.open("Updating Hawser", pages.ROUTINE)
+    reader.type()
+    reader.type()
+    check("16MB" in reader.shell("hactl query -c 'SHOW work_mem'"), "the setting is not taken")
+    reader.open("2. Update the cluster", pages.ROUTINE)
     check("no task restarts" in reader.type(), "the same release restarts tasks")
     for words in (f"hba add '{RULE}'", f"tags set {lab.nodes[1].name} dc=north"):
         reader.shell(f"hactl {words}")
@@ -177,19 +181,24 @@ def get_a_table_back(reader, app):
     reader.names |= {"2027-01-31T14:29:59+01:00": datetime.now(timezone.utc).isoformat(),
                      "--table orders": "--table categories"}
     reader.shell("hactl query -d shop -c 'DROP TABLE categories CASCADE'")
-    reader.open("A dropped table", pages.RECOVERY, reader.machines)
-    reader.type()
-    reader.type()
+    reader.open("Restore a dropped table", pages.RECOVERY, reader.machines)
+    while reader.todo:
+        reader.type()
     check(app.titles() == titles, "rows are missing")
 
 
 def look_at_the_problem(reader):
-    for heading, texts in (("Look first", ["Writes work", "NOT READY for a failover"]),
-                           ("Look closer", ["PROBLEM", "n1"]), ("While you repair", ["muted"])):
+    """Returns what the first commands of each section have printed."""
+    outputs = []
+    for heading, texts in (("1. Check the status", ["Writes work", "NOT READY for a failover"]),
+                           ("3. Investigate", ["PROBLEM", "n1"]), ("Mute a", ["muted"]),
+                           ("Report a bug", [])):
         reader.open(heading, pages.PROBLEMS, reader.machines)
         said = reader.type()
         check(all(text in said for text in texts), f"{heading}: {said}")
         check(not reader.todo or "ev=" in reader.type(), "there is no log")
+        outputs.append(said)
+    return outputs
 
 
 def lose_the_primary(lab, reader, nas, app):
@@ -221,7 +230,7 @@ def lose_all_machines(lab, reader, app):
     reader = cases_release.reader_of(lab, release_files())
     shutil.move(saved, reader.dir)
     begin(lab, reader)
-    reader.open("After the loss of all machines", pages.RECOVERY)
+    reader.open("Restore after losing all machines", pages.RECOVERY)
     said = reader.shell(reader.next_block("").strip(), seconds=1200)
     check("Restored:" in said, said)
     cases_release.wait_said(reader, "deploy/hawser status", "Ready for a failover")

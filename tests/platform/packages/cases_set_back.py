@@ -41,7 +41,7 @@ def set_one_database_back(lab, reader, printed, moment):
     other, since = shop.Shop(reader, printed, lab.nodes[2]), time.monotonic()
     hour.refused(reader, "deploy/hawser app restore blog --time '3 weeks ago' --force",
                  "Nothing was changed")
-    reader.open("A bad migration", pages.RECOVERY)
+    reader.open("Restore one database", pages.RECOVERY)
     hour.at_a_terminal(reader, command_of_page(reader, moment).replace("shop", "blog"), "y")
     check(posts(reader) == "7", "the mistake is not undone")
     reader.shell("deploy/hawser app restore blog --undo --force")
@@ -61,7 +61,7 @@ def set_all_back(lab, reader, moment):
     hour.refused(reader, "deploy/hawser restore --time '3 weeks ago' --force",
                  "nothing was stopped")
     check(hour.tasks(lab.nodes[0], "database") == before, "a refusal has stopped a database")
-    reader.open("The whole cluster", pages.RECOVERY)
+    reader.open("Restore the cluster", pages.RECOVERY)
     said = reader.shell(command_of_page(reader, moment), seconds=1200)
     shop.wait_whole(reader, 3)
     check(posts(reader) == "7" and hour.RULE in hactl(reader, "settings show"), "rows, or rules")

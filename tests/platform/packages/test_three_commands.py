@@ -1,12 +1,23 @@
-"""The README's way to a cluster on three real engines. cases_first_hour.py has the detours."""
+"""The README and the tutorial on three real engines, with the output that the manual shows.
+
+cases_first_hour.py has the detours.
+"""
+import json
 import re
 
 import pytest
+import yaml
 
 import cases_first_hour as hour
+import cases_release
+import engines
+import lab as labs
+import manual_output
 import neighbours
 import pages
 from harness import ROOT, read
+
+PROGRESS = re.compile(r"^(hawser: \.\.\. .*|\d+ s)\n", re.M)
 
 
 def commands_to_deploy():
@@ -14,28 +25,94 @@ def commands_to_deploy():
     return [line.partition("#")[0].strip() for line in block.splitlines()]
 
 
+class Tutorial:
+    def __init__(self, place, lab, reader):
+        self.place, self.lab, self.reader = place, lab, reader
+
+    def check_output(self, name, output):
+        """The manual has the reader's addresses and directory, and no progress lines."""
+        output = PROGRESS.sub("", manual_output.as_displayed(output))
+        output = output.replace(f"{engines.NET}.", "192.0.2.")
+        output = output.replace(self.reader.dir, f"/opt/hawser/build-release/{cases_release.NAME}")
+        manual_output.check_output(self.place, name, output)
+
+    def install(self, nas):
+        reader = self.reader
+        hour.begin(self.lab, reader)
+        init = hour.step(reader, "3.")
+        hour.refused(reader, f"{init} --backup {nas.repository} --notify none",
+                     "must admit this key")
+        nas.admit(f"{reader.dir}/deploy/backup-key.pub")
+        self.check_output("init", hour.at_a_terminal(reader, init, nas.repository, nas.topic, ""))
+        self.check_output("deploy", reader.shell(hour.step(reader, "4."), seconds=900))
+        status = reader.next_block("").strip()
+        cases_release.wait_said(reader, status, "Ready for a failover")
+        self.check_output("status-healthy", reader.shell(status))
+
+    def add_application(self):
+        """Returns the stack file that `app add` has printed."""
+        self.check_output("app-add", self.reader.shell(hour.step(self.reader, "5.")))
+        stack = read(f"{self.reader.dir}/shop.yml")
+        self.check_output("app-stack", stack)
+        return stack
+
+    def start_writer(self):
+        reader = self.reader
+        reader.open("7.")
+        stack = yaml.safe_load(reader.next_block("yaml"))
+        # The kernel of the test machine may have no IPVS.
+        stack["services"]["shop"]["deploy"]["endpoint_mode"] = "dnsrr"
+        labs.write_private(f"{reader.dir}/writer.yml", json.dumps(stack))
+        reader.type()
+        self.check_output("writer", self.wait_for_rows(reader.next_block("").strip()))
+
+    def wait_for_rows(self, show_log):
+        """Returns the end of the writer's log, when it has only new rows."""
+        earlier = set(self.reader.shell(show_log).splitlines())
+
+        def new_rows():
+            log = self.reader.shell(show_log)
+            return log.count("saved a row") == 3 and not earlier & set(log.splitlines()) and log
+        return labs.wait_for("the writer to save rows", new_rows, 120, 1,
+                             saw=lambda: self.reader.shell(show_log))
+
+    def change_a_setting(self):
+        reader = self.reader
+        reader.open("Setting up the hactl", pages.ROUTINE)
+        reader.functions = reader.next_block("")
+        reader.open("Changing a setting", pages.ROUTINE)
+        self.check_output("settings-set", reader.type())
+        reader.type()
+
+    def check_after_failover(self):
+        reader = self.reader
+        reader.open("8.", pages.DEPLOYING, reader.machines)
+        self.check_output("status-after-failover", reader.type())
+        self.wait_for_rows(reader.next_block("").strip())
+        reader.type()
+        status, doctor, *_ = hour.look_at_the_problem(reader)
+        self.check_output("status-problem", status)
+        self.check_output("doctor", doctor)
+
+
 @pytest.mark.ci
 def test_an_application_outlasts_a_power_loss(place):
-    *making, init, deploy, add = commands_to_deploy()
-    assert making == pages.blocks("2.", pages.DEPLOYING)[0][1].splitlines()
+    tutorial_commands = [line.removesuffix(" >shop.yml") for step in ("2.", "3.", "4.", "5.")
+                         for line in pages.blocks(step)[0][1].splitlines()]
+    assert commands_to_deploy() == tutorial_commands
 
     def follow(lab, reader):
         neighbours.load_image(lab)
         nas = neighbours.Nas(lab)
+        tutorial = Tutorial(place, lab, reader)
         try:
-            hour.begin(lab, reader)
-            hour.refused(reader, f"{init} --backup {nas.repository} --notify none",
-                         "must admit this key")
-            nas.admit(f"{reader.dir}/deploy/backup-key.pub")
-            hour.at_a_terminal(reader, init, nas.repository, nas.topic, "")
-            assert "restored in a drill" in reader.shell(deploy, seconds=900)
-            assert "CONNECTION LIMIT" in reader.shell(f"{add} 2>&1 >shop.yml")
-            app = neighbours.Miniflux(lab, read(f"{reader.dir}/shop.yml"), lab.nodes[2])
+            tutorial.install(nas)
+            app = neighbours.Miniflux(lab, tutorial.add_application(), lab.nodes[2])
+            tutorial.start_writer()
+            tutorial.change_a_setting()
             seconds = hour.lose_the_primary(lab, reader, nas, app)
             place.note(f"Miniflux wrote again after {seconds:.1f} s")
-            reader.open("Typing hactl", pages.ROUTINE, reader.machines)
-            reader.functions = reader.next_block("")
-            hour.look_at_the_problem(reader)
+            tutorial.check_after_failover()
         finally:
             lab.nodes.append(nas.node)
     hour.on_engines(place, follow)

@@ -9,6 +9,7 @@ import shutil
 from harness import ROOT, check, read
 import engines
 import lab as labs
+import manual_output
 import sshd
 
 DEPLOYING = "docs/install/swarm.md"
@@ -28,12 +29,12 @@ MAY_FAIL = {"deploy/hawser status": (1, 5), "hactl promote-cluster": (4,),
 
 
 def blocks(heading, document=DEPLOYING):
-    """(language, text) of each fenced block below the heading that begins so."""
+    """(language, text) of each fenced block below the heading that begins so, except output."""
     if isinstance(document, dict):
         return list(document[heading])
     level, section = re.split(rf"\n(###?) {re.escape(heading)}", read(f"{ROOT}/{document}"))[1:3]
     section = re.split(rf"\n(?:##|{level}) ", section)[0]
-    return re.findall(r"^```(\w*)\n(.*?)^```$", section, re.M | re.S)
+    return re.findall(r"^```(\w*)\n(.*?)^```$", manual_output.BLOCK.sub("", section), re.M | re.S)
 
 
 # The installation without `init`, as the manual of 0.4.0 numbered its steps. The manual no longer

@@ -7,13 +7,15 @@ counts, too.
 import glob
 import re
 
+import manual_output
 from statements import ROOT, read
 from suites import SUITES
 
 FIVE_PAGES = ("docs/install/swarm.md", "docs/guide/applications.md", "docs/guide/maintenance.md",
               "docs/guide/problems.md", "docs/guide/get-data-back.md")
 FIRST_HOUR = ("tests/platform/packages/cases_first_hour.py", "tests/platform/swarm/pages.py",
-              "tests/platform/packages/cases_set_back.py")
+              "tests/platform/packages/cases_set_back.py",
+              "tests/platform/packages/test_three_commands.py")
 # (page, heading) -> the tests that run its commands, as suite/test.
 PARTS = {
     ("docs/guide/backup-and-recovery.md", "Point-in-time recovery (PITR)"): [
@@ -108,6 +110,8 @@ def check_five_pages():
     source = "".join(map(read, FIRST_HOUR))
     headings = re.findall(r'(?:\.open\(|step\(reader, |\()"([^"]+)"(?:\)|, pages\.|, \[)', source)
     for page in FIVE_PAGES:
+        if not manual_output.BLOCK.search(read(page)):
+            yield f"{page} shows no real output"
         for section in read(page).split("\n## "):
             heading = section.partition("\n")[0]
             blocks = re.findall(r"^```(\w*)\n.*?^```$", section, re.M | re.S)
@@ -116,3 +120,13 @@ def check_five_pages():
             if "" in blocks and (page, heading) not in PARTS and not heading.startswith(
                     tuple(headings)):
                 yield f"{page}: {heading}: no test types its commands"
+
+
+def check_output_is_compared():
+    """Some test compares each marked output block of the manual with the real output."""
+    calls = "".join(line for path in glob.glob("tests/*/*/*.py", root_dir=ROOT)
+                    for line in read(path).splitlines() if "check_output(" in line)
+    for page in glob.glob("docs/**/*.md", root_dir=ROOT, recursive=True):
+        yield from (f"{page}: no test compares the output block {name}"
+                    for name, _ in manual_output.BLOCK.findall(read(page))
+                    if f'"{name}"' not in calls)

@@ -217,6 +217,7 @@ def held_against_source(check):
 CHECKS = {"links": check_links, "paths": check_paths,
           "suites": check_suites, "tests": check_tests, "ten years": story.check_story,
           "five pages": story.check_five_pages, "demo": check_demo,
+          "output": story.check_output_is_compared,
           "entries": lambda: entries.check_entries(anchors(entries.PAGE)),
           "released links": lambda: released_links.check_released_links(anchors),
           "rules": check_rules,

@@ -241,9 +241,7 @@ def rule_width(tree):
                 yield path, n, f"{len(line)} columns, 100 are allowed"
     for path in tree.named(".md"):
         for n, line in enumerate(tree.lines(path), 1):
-            if line.startswith("|"):  # a row cannot be wrapped, so only what it shows counts
-                line = re.sub(r"\[([^\]]*)\]\([^)]*\)", r"\1", line)
-            if len(line) > 120:
+            if len(line) > 120 and not line.startswith("|"):  # a table row cannot be wrapped
                 yield path, n, f"{len(line)} columns, 120 are allowed"
 
 
