@@ -7,6 +7,7 @@ from cases_open import left_over, now, says, typed
 import clusters
 from harness import check, scenario, wait_for
 import lab as labs
+from manual_output import check_output
 from polling import Session
 
 AS_SUPERUSER = """
@@ -98,10 +99,11 @@ def a_bad_migration_is_undone_in_one_database(run):
                         ("postgres --time latest", "the cluster itself")):
         says(n2, text, f"hactl app restore {words}", 4)
     kept, other = [session(node, "shop") for node in (n1, n2)], session(n1, "postgres")
-    said = typed(n2, f"hactl app restore shop --time '{moment}'")
+    said = typed(n2, f"hactl app restore shop --time '{moment}' 2>&1")
     for text in ("tables will be empty: public.cache", "computed anew: public.total", " UTC",
                  "without a login: intern", f"kept as {names(n1)[1]}"):
         check(text in said, f"no {text!r} in: {said}")
+    check_output(run, "app-restore", said)
     check_same(n1, good)
     check([each.ask(COUNT, 10) for each in kept] == [None] * 2, "a session has the former rows")
     check(other.ask("SELECT 1", 10) == "1", "a session of another database has ended")

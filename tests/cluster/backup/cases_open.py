@@ -10,8 +10,10 @@ import time
 import clusters
 from advice import follow
 from backuplab import archive, directory
-from harness import ROOT, check, only_full, read, scenario, wait_for
+from harness import check, only_full, scenario, wait_for
 from lab import BIN
+from manual_output import check_output
+import pages
 
 SOCKET = "/run/hawser/open"
 SUM = "SELECT count(*), sum(hashtext(t::text)) FROM orders t"
@@ -71,9 +73,11 @@ def a_dropped_table_comes_back_as_the_manual_says(run):
     n1.sql("DROP TABLE orders", database="shop")
     before = glob.glob(f"{run.repository}/**", recursive=True)
 
-    page = read(f"{ROOT}/docs/guide/get-data-back.md").split("## A dropped table")[1]
-    opening, dump, close = re.search(r"```\n(.*?)```", page, re.S)[1].splitlines()
-    says(n2, f"psql -h {SOCKET}", re.sub(r"2027\S+", moment, opening))
+    opening, dump, _, close = (text.strip() for _, text in
+                               pages.blocks("Restore a dropped table", pages.RECOVERY))
+    said = typed(n2, re.sub(r"2027\S+", moment, opening) + " 2>&1")
+    check(f"psql -h {SOCKET}" in said, f"no command for psql in: {said}")
+    check_output(run, "backups-open", said)
     run.wait_status("backups are open on n2")
     says(n2, "read-only", f"psql -h {SOCKET} -U postgres -c 'SET default_transaction_read_only"
          " = off' -c 'CREATE TABLE t ()' shop", status=1)
