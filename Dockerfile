@@ -11,6 +11,7 @@
 #   DEBIAN=sid                    for the target pgpool: Debian's unstable, with Pgpool-II 4.7
 #   BASE=postgres:16              on top of another image that is based on Debian
 #   EXTENSIONS="postgis pg_cron"  more packages; LOCALES=de_DE.UTF-8, JIT=on
+#   ALLOW_OLD_PGBACKREST=on       continue with Debian 13's pgBackRest if no newer one can be installed
 #
 # --build-arg BASE=debian@sha256:DIGEST pins the base image, and `--target sbom --output DIRECTORY`
 # writes the images' bills of materials: docs/guide/security.md.
@@ -54,6 +55,7 @@ ARG PG_MAJOR
 ARG EXTENSIONS=""
 ARG LOCALES=""
 ARG JIT=off
+ARG ALLOW_OLD_PGBACKREST=off
 COPY container/common.sh container/install-database container/renew-pgbackrest /tmp/container/
 RUN /tmp/container/install-database && rm -r /tmp/container
 

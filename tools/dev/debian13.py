@@ -36,7 +36,7 @@ exec env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LANG=C.UTF-8 "$@"
 """
 # As in the image. Debian 13's own program stays beside it, for the tests of both.
 RENEW_PGBACKREST = """[ -x /usr/bin/pgbackrest ] && [ ! -e /opt/trixie/pgbackrest ] || exit 0
-UNPACK_IN=/opt/next container/renew-pgbackrest
+ALLOW_OLD_PGBACKREST=on UNPACK_IN=/opt/next container/renew-pgbackrest
 cp -a /opt/next/usr/lib/*/*.so.* /usr/local/lib/ && ldconfig || exit 0
 /opt/next/usr/bin/pgbackrest version || exit 0
 mkdir -p /opt/trixie
