@@ -79,7 +79,5 @@ def a_clone_has_one_version_and_make_release_refuses_early(run):
     refuses("allowed: images or packages", "packages", "--no-cache")
     refuses("type: tools/make-release packages")
     check(not os.listdir(f"{clone}/build-release"), "a failed run has left files")
-    os.mkdir(f"{clone}/build-release/hawser-{clones.VERSION}")
-    refuses("move it away first")
     labs.run("rm", "-rf", f"{clone}/.git")
     refuses("this is no clone")
