@@ -69,6 +69,12 @@ try_receivers(const char *urls)
         (void)fputs("hawser: --notify: each line is empty or a comment\n", stderr);
         return false;
     }
+    for (size_t i = 0; i < all.n; i++) {
+        if (all.at[i].mistake[0] != 0) {
+            (void)fprintf(stderr, "hawser: --notify: %s\n", all.at[i].mistake);
+            return false;
+        }
+    }
     /* clang-format off */
     const json_t *news = json_pack("{s:b, s:s, s:s, s:s, s:s}", "is_test", true, "test", "init",
         "cluster", get("STACK"), "node", "deploy/hawser init", "now", "Nothing is deployed yet.");

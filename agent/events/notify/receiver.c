@@ -12,7 +12,6 @@
 #define MAIL_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._+-=@"
 #define HOST_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-[]:"
 #define ESCAPES "in a password, write / ? # % as %2F %3F %23 %25"
-#define TWO_URLS "give each URL a line of its own; inside of one, write , ; | as %2C %3B %7C"
 
 static const struct {
     const char *prefix; /* stands before "+https://" */
@@ -197,9 +196,6 @@ read_web(const char *line, const char *host, struct receiver *r)
     if (fault != NULL) {
         return fault;
     }
-    if (r->format == FORMAT_NTFY && memchr(path, '@', strcspn(path, "?")) != NULL) {
-        return "a topic has no @; " ESCAPES;
-    }
     if (r->format == FORMAT_NTFY && (path[0] != '/' || strcspn(path + 1, "?#") == 0)) {
         return "ntfy needs a topic: https://HOST/TOPIC";
     }
@@ -207,15 +203,21 @@ read_web(const char *line, const char *host, struct receiver *r)
         return NULL;
     }
     read_parameter(url, "chat_id", r->to);
-    return r->to[0] == 0 || text_has_control(r->to) || strstr(path, "/sendMessage?") == NULL
+    bool is_complete = r->to[0] != 0 && strstr(path, "/sendMessage?") != NULL;
+
+    for (const char *c = r->to; *c != 0; c++) {
+        is_complete &= *c >= ' ';
+    }
+    return !is_complete
                ? "Telegram needs https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT"
                : NULL;
 }
 
 static bool
-has_second_url(const char *line, const char *end)
+has_second_url(const char *line)
 {
-    for (const char *at = line; (at = strpbrk(at, ",;|")) != NULL && at++ < end;) {
+    for (const char *at = line; (at = strpbrk(at, ",;|")) != NULL;) {
+        at++;
         if (text_begins(at + strspn(at, "\"'+abcdefghijklmnopqrstuvwxyz"), "://")) {
             return true;
         }
@@ -223,18 +225,21 @@ has_second_url(const char *line, const char *end)
     return false;
 }
 
-/* NULL, or which part of a usable line has no effect. Release 0.4.0 took such a line, and an update
- * must not silence a receiver. */
+/* Returns the probable mistake in a usable line, or NULL. Release 0.4.0 accepted all these lines,
+ * so they must neither block an update nor stop notifications. */
 static const char *
-find_unused_part(const char *line, const struct receiver *r)
+find_mistake(const char *line, const struct receiver *r)
 {
     const char *path = path_of(line);
 
     if (strchr(line, '#') != NULL) {
         return "what follows a # is never sent; remove it, or write %23";
     }
-    if (has_second_url(line, line + strlen(line))) {
-        return TWO_URLS;
+    if (has_second_url(line)) {
+        return "give each URL a line of its own; inside of one, write , ; | as %2C %3B %7C";
+    }
+    if (r->format == FORMAT_NTFY && memchr(path, '@', strcspn(path, "?")) != NULL) {
+        return "a topic has no @; " ESCAPES;
     }
     if (r->format == FORMAT_MAIL && path[path[0] == '/'] != '?') {
         return "mail takes no path; " ESCAPES;
@@ -244,6 +249,9 @@ find_unused_part(const char *line, const struct receiver *r)
     }
     if (r->format == FORMAT_TELEGRAM && strstr(strstr(path, "chat_id="), "&chat_id=") != NULL) {
         return "Telegram takes one chat_id; give each chat a line of its own";
+    }
+    if (r->format == FORMAT_TELEGRAM && text_has_control(r->to)) {
+        return "a Telegram chat_id can contain only printable ASCII characters";
     }
     return NULL;
 }
@@ -261,9 +269,6 @@ read_line(const char *line, struct receiver *r)
     }
     if (strstr(line, "://") == NULL || !read_host(line, host)) {
         return "it is not a URL with a host; " ESCAPES;
-    }
-    if (has_second_url(line, line + strcspn(line, "?"))) {
-        return TWO_URLS;
     }
     return text_begins(line, "smtp://") || text_begins(line, "smtps://") ? read_mail(line, r)
                                                                          : read_web(line, host, r);
@@ -294,7 +299,7 @@ name_it(const struct receivers *all, const char *line, struct receiver *r)
 }
 
 static const char *
-take_line(const char *text, size_t len, struct receivers *out)
+take_line(const char *text, size_t len, unsigned number, struct receivers *out)
 {
     struct receiver r = {0};
     char line[RECEIVER_URL_MAX];
@@ -311,8 +316,12 @@ take_line(const char *text, size_t len, struct receivers *out)
 
     if (fault == NULL && name_it(out, line, &r)) {
         if (out->n < RECEIVERS_MAX) {
+            const char *mistake = find_mistake(line, &r);
+
+            if (mistake != NULL) {
+                (void)snprintf(r.mistake, sizeof r.mistake, "line %u: %s", number, mistake);
+            }
             out->at[out->n++] = r;
-            fault = find_unused_part(line, &r);
         } else {
             fault = "too many URLs; allowed: 8";
         }
@@ -337,7 +346,7 @@ receivers_parse(const char *text, struct receivers *out, struct err *err)
             end--;
         }
         const char *fault =
-            end > text && *text != '#' ? take_line(text, (size_t)(end - text), out) : NULL;
+            end > text && *text != '#' ? take_line(text, (size_t)(end - text), number, out) : NULL;
 
         if (fault != NULL && rc == HA_OK) {
             rc = err_set(err, HA_EINVAL, "line %u: %s", number, fault);

@@ -36,6 +36,9 @@ struct receiver {
     char url[RECEIVER_URL_MAX];  /* for curl */
     char to[RECEIVER_FIELD_MAX]; /* mail addresses with commas between, or Telegram's chat */
     char from[RECEIVER_FIELD_MAX];
+    /* A probable mistake in the URL, with its line number, or "". The receiver is still used, and
+     * only `deploy/hawser init` and `hactl notify test` treat the mistake as an error. */
+    char mistake[RECEIVER_FIELD_MAX];
 };
 
 struct receivers {

@@ -81,6 +81,11 @@ notifier_check(const struct config *config, struct err *err)
                        ? err_set(err, HA_EINVAL, "%s", config->notify_fault)
                        : read_receivers(config, &scratch.receivers, &scratch.signer, err);
 
+    for (size_t i = 0; i < scratch.receivers.n; i++) {
+        if (scratch.receivers.at[i].mistake[0] != 0) {
+            fprintf(stderr, "haagent: warning: HA_NOTIFY: %s\n", scratch.receivers.at[i].mistake);
+        }
+    }
     explicit_bzero(&scratch, sizeof scratch);
     return rc;
 }
@@ -368,6 +373,9 @@ notifier_open(struct agent *agent, struct api_board *board)
         s->receiver = &n->receivers.at[n->n];
         s->shown =
             json_pack("{s:s,s:b}", "name", s->receiver->name, "is_heartbeat", is_heartbeat(s));
+        if (s->receiver->mistake[0] != 0) {
+            put_text(s->shown, "mistake", s->receiver->mistake);
+        }
         (void)json_array_append_new(board->receivers, s->shown);
         s->host = journal_hook_host(agent);
         s->host.timeout_ms *= request_patience(s->receiver);

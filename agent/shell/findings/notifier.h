@@ -17,7 +17,8 @@
 
 struct notifier;
 
-/* Refuses what a start would only report as a finding. */
+/* Refuses what a start would only report as a finding. Prints a warning for each probable mistake
+ * in a usable URL. */
 int notifier_check(const struct config *config, struct err *err) HA_MUST_CHECK;
 
 /* The notifier keeps `board->receivers` up to date. */

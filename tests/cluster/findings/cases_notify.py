@@ -85,6 +85,19 @@ def a_test_message_reaches_each_format_and_a_bad_receiver_is_a_finding(run):
     follow(lab, "receiver_fails", before=lambda _: setattr(mock, "is_repaired", True))
 
 
+@scenario
+def a_url_with_an_unused_part_works_and_fails_only_the_test_message(run):
+    """Release 0.4.0 accepted such URLs, so they must not stop an update or cause a finding."""
+    lab, mock = cluster(run, nodes=1, urls=[f"{JSON_URL}#phone"])
+    done = lab.hactl("notify", "test")
+    check(done.returncode == 1 and "line 1" in done.stderr, done.stdout + done.stderr)
+    check(any(message.get("is_test") for message in messages(mock)), f"{messages(mock)}")
+    receivers = lab.nodes[0].status()["receivers"]
+    check(len(receivers) == 1 and "problem" not in receivers[0], f"{receivers}")
+    check(not findings(lab.nodes[0], "receiver_fails"), "a delivered message causes a finding")
+    check_no_token(lab)
+
+
 @only_full
 def a_lost_primary_and_its_return_give_few_messages_and_an_update_none(run):
     """The primary is the member that sends, too."""

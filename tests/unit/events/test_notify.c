@@ -45,6 +45,7 @@ the_format_follows_from_the_host_or_the_prefix(void **state)
         assert_int_equal(receivers_parse(LINES[i].line, &all, &err), HA_OK);
         assert_int_equal(all.n, 1);
         assert_int_equal(all.at[0].format, LINES[i].format);
+        assert_string_equal(all.at[0].mistake, "");
     }
     assert_string_equal(all.at[0].url, "smtps://me%40a.org:SECRET@mail.a.org");
     assert_string_equal(all.at[0].to, "x@a.org,y+z@a.org");
@@ -61,9 +62,7 @@ a_bad_line_is_named_without_its_token_and_the_others_count(void **state)
         "ntfy+ftp://a/SECRET",
         "slak+https://a/SECRET",
         "https://a/SECRET https://b/SECRET",
-        "https://a/SECRET,ntfy+https://b/SECRET",
-        "ntfy+https://me:12/SECRET@host/topic",
-        "https://api.telegram.org/botSECRET/sendMessage?chat_id=%ff",
+        "https://api.telegram.org/botSECRET/sendMessage?chat_id=%0A",
         "https://me:SECRET@ntfy.sh/",
         "https://api.telegram.org/botSECRET/sendMessage",
         "smtp://me:SECRET@mail?to=a@b",
@@ -86,11 +85,15 @@ a_bad_line_is_named_without_its_token_and_the_others_count(void **state)
 }
 
 static void
-a_part_without_effect_is_named_and_silences_nobody(void **state)
+a_url_that_0_4_0_accepted_is_used_and_its_mistake_is_named(void **state)
 {
     static const char *const LINES[] = {
         "https://ntfy.sh/SEC#RET",
         "https://a/SECRET?x=1,https://b/SECRET",
+        "https://a/SECRET,ntfy+https://b/SECRET",
+        "ntfy+https://me:12/SECRET@host/topic",
+        "https://api.telegram.org/botSECRET/sendMessage?chat_id=%ff",
+        "smtp://me:SECRET@mail?from=a@b&to=a@b&subject=Hawser",
         "smtp://me:SECRET@mail?from=a@b&to=a@b&to=c@d",
         "smtp://me:SECRET@mail?from=a@b&to=a@b&cc=c@d",
         "smtp://me:SECRET@mail/587?from=a@b&to=a@b",
@@ -101,9 +104,10 @@ a_part_without_effect_is_named_and_silences_nobody(void **state)
     for (size_t i = 0; i < HA_COUNT_OF(LINES); i++) {
         struct err err = {0};
 
-        assert_int_equal(receivers_parse(LINES[i], &all, &err), HA_EINVAL);
-        assert_null(strstr(err.text, "SEC"));
+        assert_int_equal(receivers_parse(LINES[i], &all, &err), HA_OK);
         assert_int_equal(all.n, 1);
+        assert_memory_equal(all.at[0].mistake, "line 1: ", 8);
+        assert_null(strstr(all.at[0].mistake, "SEC"));
     }
 }
 
@@ -345,7 +349,7 @@ main(void)
         cmocka_unit_test(a_bad_line_is_named_without_its_token_and_the_others_count),
         cmocka_unit_test(an_incident_is_told_once_daily_and_at_its_end),
         cmocka_unit_test(what_is_short_or_flaps_is_no_news),
-        cmocka_unit_test(a_part_without_effect_is_named_and_silences_nobody),
+        cmocka_unit_test(a_url_that_0_4_0_accepted_is_used_and_its_mistake_is_named),
         cmocka_unit_test(a_login_is_escaped_for_curl),
         cmocka_unit_test(a_failure_quotes_the_answer_without_the_url),
         cmocka_unit_test(a_consequence_is_news_only_if_it_outlasts_its_cause),

@@ -55,15 +55,18 @@ wait_for_test(struct change *ch, const char *name, char *done, size_t size)
     for (size_t i = 0; i < json_array_size(receivers) && len < size; i++) {
         const json_t *r = json_array_get(receivers, i);
         const char *problem = picture_text(r, "problem");
+        const char *mistake = picture_text(r, "mistake");
 
         if (problem[0] != 0 || picture_text(r, "test")[0] != 0) {
             len += (size_t)snprintf(done + len,
                                     size - len,
-                                    "%s%s: %s",
+                                    "%s%s: %s%s%s",
                                     len == 0 ? "" : "; ",
                                     picture_word(r, "name"),
-                                    problem[0] != 0 ? problem : "delivered");
-            status = problem[0] != 0 ? EXIT_NO : status;
+                                    problem[0] != 0 ? problem : "delivered",
+                                    mistake[0] != 0 ? ", but check its URL in HA_NOTIFY, " : "",
+                                    mistake);
+            status = problem[0] != 0 || mistake[0] != 0 ? EXIT_NO : status;
             change_note(ch, "%s", done);
         }
     }
