@@ -58,6 +58,21 @@ as_text(json_t *scalar)
     return json_is_string(scalar) ? scalar : json_string(json_dumps(scalar, JSON_ENCODE_ANY));
 }
 
+json_t *
+compose_list_as_mapping(const json_t *list)
+{
+    json_t *mapping = json_object();
+
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        char *value = format("%s", text_at(list, i));
+        const char *name = strsep(&value, "=");
+
+        (void)json_object_set_new(
+            mapping, name, value != NULL ? json_string_nocheck(value) : json_null());
+    }
+    return mapping;
+}
+
 /* Takes `over` into `base`, which may be NULL. Lists grow, and each scalar is converted. */
 static json_t *
 merged(json_t *base, json_t *over, json_t *(*convert)(json_t *))
@@ -65,16 +80,15 @@ merged(json_t *base, json_t *over, json_t *(*convert)(json_t *))
     const char *key;
     json_t *value;
 
+    /* One file may write a service's variables as a list, and another file as a mapping. */
+    if (json_is_object(base) && json_is_array(over)) {
+        over = compose_list_as_mapping(over);
+    }
     if (json_is_object(over)) {
-        base = json_is_object(base) ? base : json_object();
+        base = json_is_object(base) ? base : compose_list_as_mapping(base);
         json_object_foreach(over, key, value)
         {
-            if (same(key, "<<")) {
-                (void)merged(base, value, convert);
-            } else {
-                (void)json_object_set(
-                    base, key, merged(json_object_get(base, key), value, convert));
-            }
+            (void)json_object_set(base, key, merged(json_object_get(base, key), value, convert));
         }
         return base;
     }
@@ -98,6 +112,39 @@ compose_merge(json_t *stack, json_t *file)
     return merged(stack, file, json_copy);
 }
 
+/*
+ * Replaces each merge key, `<<: *anchor` or `<<: [*a, *b]`, as YAML defines it. A mapping's
+ * own keys take precedence wherever they stand, and an earlier anchor over a later one. A value is
+ * taken as a whole, so nested mappings and lists are not combined.
+ */
+static void
+resolve_merge_keys(json_t *tree)
+{
+    json_t *sources = json_incref(json_object_get(tree, "<<"));
+    const char *key;
+    json_t *value;
+
+    EACH(item, tree)
+    {
+        resolve_merge_keys(item);
+    }
+    json_object_foreach(tree, key, value)
+    {
+        resolve_merge_keys(value);
+    }
+    if (sources == NULL) {
+        return;
+    }
+    (void)json_object_del(tree, "<<");
+    EACH(source, json_is_array(sources) ? sources : json_pack("[O]", sources))
+    {
+        if (json_object_update_missing(tree, source) != 0) {
+            TELL("fault a compose file of the stack has a merge key (<<) whose value is not a "
+                 "mapping; allowed: <<: *anchor, or <<: [*first, *second]");
+        }
+    }
+}
+
 json_t *
 compose_add(json_t *stack, const char *text)
 {
@@ -108,6 +155,7 @@ compose_add(json_t *stack, const char *text)
         TELL("fault a compose file of the stack is not valid: %s", err.text);
         return stack;
     }
+    resolve_merge_keys(file);
     return compose_merge(stack, file);
 }
 

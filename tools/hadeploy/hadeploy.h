@@ -146,6 +146,9 @@ const char *keep_settable(void);
 /* Takes a compose file into `stack`, which may be NULL. */
 json_t *compose_add(json_t *stack, const char *text);
 json_t *compose_merge(json_t *stack, json_t *file);
+/* Variables, labels and networks may also be written as a list of NAME or NAME=value. Anything
+ * other than a list gives an empty mapping. */
+json_t *compose_list_as_mapping(const json_t *list);
 /* Copies: with the values of the variables, and with a text for each number and boolean. */
 json_t *compose_filled(json_t *stack);
 json_t *compose_as_texts(json_t *stack);

@@ -7,6 +7,8 @@
 #include "agent/config/config.h"
 #include "tools/hadeploy/deployment.h"
 
+#define UTF8_BYTES_MAX 4
+
 /* A plain `deploy` goes back to Pgpool-II, but other verbs must not exchange the gateway. */
 static bool
 keeps_haproxy(const struct deployment *d)
@@ -129,6 +131,46 @@ choose_image(const struct deployment *d, struct image *image)
     }
 }
 
+/* Docker replaces each byte that is not part of a UTF-8 character by U+FFFD. */
+static const char *
+as_docker_stores(const char *value)
+{
+    const char *done = "";
+
+    while (*value != '\0') {
+        size_t len = 1;
+
+        while (len <= UTF8_BYTES_MAX && json_stringn(value, strnlen(value, len)) == NULL) {
+            len++;
+        }
+        done = len > UTF8_BYTES_MAX ? format("%s\xef\xbf\xbd", done)
+                                    : format("%s%.*s", done, (int)len, value);
+        value += len > UTF8_BYTES_MAX ? 1 : len;
+    }
+    return done;
+}
+
+/* Release 0.4.0 deployed such values. A running stack keeps what Docker has made of one, because
+ * it may be a password that backups depend on. */
+static bool
+keep_deployed_value(const struct deployment *d, const char *name, const char *value)
+{
+    const char *stored = as_docker_stores(value);
+
+    EACH(service, d->swarm.services)
+    {
+        if (same(fact(variables_of(service), name), stored)) {
+            if (json_object_get(d->extras, name) != NULL) {
+                put(d->extras, name, stored);
+            } else {
+                set_here(name, stored);
+            }
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Docker would replace such bytes without a word. */
 static void
 refuse_other_encodings(const struct deployment *d)
@@ -145,7 +187,14 @@ refuse_other_encodings(const struct deployment *d)
     }
     json_object_foreach(all, name, value)
     {
-        if (json_string(fact(all, name)) == NULL) {
+        if (json_string(fact(all, name)) != NULL) {
+            continue;
+        }
+        if (keep_deployed_value(d, name, fact(all, name))) {
+            TELL("warn %s: its value is not UTF-8, so Docker has replaced some of its characters. "
+                 "The stack keeps that value. Saving the file as UTF-8 would change it",
+                 name);
+        } else {
             TELL("fault %s: its value is not UTF-8; allowed: a file saved as UTF-8", name);
         }
     }

@@ -7,22 +7,6 @@
 
 #define FOR_ROOT 0400
 
-/* Variables, labels and networks may also be written as a list of NAME or NAME=value. */
-static json_t *
-as_mapping(const json_t *list)
-{
-    json_t *mapping = json_object();
-
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        char *value = format("%s", text_at(list, i));
-        const char *name = strsep(&value, "=");
-
-        (void)json_object_set_new(
-            mapping, name, value != NULL ? json_string_nocheck(value) : json_null());
-    }
-    return mapping;
-}
-
 json_t *
 mapping_at(json_t *tree, const char *path)
 {
@@ -31,7 +15,7 @@ mapping_at(json_t *tree, const char *path)
         const json_t *there = json_object_get(tree, key);
 
         if (!json_is_object(there)) {
-            (void)json_object_set_new(tree, key, as_mapping(there));
+            (void)json_object_set_new(tree, key, compose_list_as_mapping(there));
         }
         tree = json_object_get(tree, key);
     }
