@@ -62,16 +62,21 @@ find_reader() {
 named_image() { peek HAWSER_DATABASE_IMAGE "${option[image_of_database]}"; }
 
 need_reader() {
-    local image
+    local image error=''
     [ -z "$reader" ] || return 0
     image=$(named_image)
     ! find_reader "$image" || return 0
     need_manager
-    if [ -n "${option[has_release]}" ]; then load_release >&2; else docker pull --quiet "$image" &>/dev/null || true; fi
-    find_reader "$image" ||
-        die "HAWSER_DATABASE_IMAGE=$image: no such image, or one of another release, and this manager has no other" \
-            "one to read ${option[env_file]} with. docs/install/swarm.md, step 2, builds it. Or use the deploy" \
-            "directory of that image's release"
+    if [ -n "${option[has_release]}" ]; then
+        load_release >&2
+    else
+        error=$(docker pull --quiet "$image" 2>&1 >/dev/null) || true
+    fi
+    ! find_reader "$image" || return 0
+    [ -z "$error" ] || warn "docker pull $image failed: $error"
+    die "HAWSER_DATABASE_IMAGE=$image: no such image, or one of another release, and this manager has no other" \
+        "one to read ${option[env_file]} with. docs/install/swarm.md, step 2, builds it. Or use the deploy" \
+        "directory of that image's release"
 }
 
 # Runs $2... with the file $1 as input, in the twin if there is one: a new container takes many times as long. The

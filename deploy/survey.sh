@@ -33,18 +33,19 @@ ask_docker() {
     return "$status"
 }
 
-# Describes the objects of the kind $1 whose IDs the command $2... prints. One of them may end meanwhile.
+# Describes the objects of the kind $1 whose IDs the command $2... prints. One of them may end meanwhile. If Docker
+# keeps listing an object that it cannot inspect, the others are printed, and the status is 3.
 describe() {
-    local ids said
+    local ids said status
     for _ in 1 2 3; do
         said=$("${@:2}") || return
         read -r -d '' -a ids <<<"$said" || true
-        said='[]'
-        [ ${#ids[@]} -eq 0 ] || said=$(timeout "$DOCKER_SECONDS" docker inspect --type "$1" "${ids[@]}") || continue
-        echo "$said"
-        return
+        said='[]' status=0
+        [ ${#ids[@]} -eq 0 ] || said=$(timeout "$DOCKER_SECONDS" docker inspect --type "$1" "${ids[@]}") || status=$?
+        [ "$status" -ne 0 ] || break
     done
-    return 1
+    echo "$said"
+    return $((status == 1 ? 3 : status))
 }
 
 # $1: their kind; then filters.

@@ -24,7 +24,10 @@ survey_tasks() {
     ask_tasks "$STACK" >"$scratch/swarm/tasks" || status=1
     wait "$nodes" || status=1
     wait "$services" && return "$status"
-} 2>/dev/null </dev/null
+} 2>"$scratch/survey-errors" </dev/null
+
+# For a wait that times out: Docker's errors are the cause if the last survey has failed.
+quote_survey_errors() { [ ${#swarm[@]} -gt 0 ] || sort -u "$scratch/survey-errors" >&2; }
 
 # Fills `swarm`, which holds until the next pause or change.
 see_tasks() {
@@ -86,8 +89,10 @@ wait_updated() {
     say "waiting until all tasks of $name are replaced"
     doing "Swarm updates $name"
     until is_updated "$name" "${@:2}"; do
-        [ "$SECONDS" -lt "$until" ] ||
+        if [ "$SECONDS" -ge "$until" ]; then
+            quote_survey_errors
             die "the update of $name has not ended: docker service ps $name; repeat this command to go on waiting"
+        fi
         # Swarm waits without end for a task that is pending.
         if [ -n "${swarm[pending]:-}" ]; then end_if_blocked; else blocked_since=''; fi
         meanwhile 2
@@ -103,7 +108,10 @@ wait_for_tasks() {
     doing "waiting for the tasks"
     until see_tasks && [ -z "${swarm[blocked]:-}${swarm[coming]:-}" ]; do
         end_if_blocked
-        [ "$SECONDS" -lt "$until" ] || die "not all tasks run: ${swarm[coming]:-Swarm does not answer}"
+        if [ "$SECONDS" -ge "$until" ]; then
+            quote_survey_errors
+            die "not all tasks run: ${swarm[coming]:-Swarm does not answer}"
+        fi
         meanwhile 2
     done
     [ -z "${swarm[lost]:-}" ] || warn "${swarm[lost]//$'\n'/; }"

@@ -27,7 +27,7 @@ NAMESPACE = "com.docker.stack.namespace"
 SECRETS = ("superadmin_pass", "replication_pass", "ha_secret", "observer_secret", "operator_secret",
            "breakglass_secret", "pooler_secret", "pcp_pass")
 KINDS = ("nodes", "services", "tasks", "secrets", "configs", "networks", "containers", "images")
-DESCRIPTION = "servers=17.6\nlibraries=glibc 2.41\n"
+DESCRIPTION = "pgbackrest=2.60.0\nservers=17.6\nlibraries=glibc 2.41\n"
 
 
 class Refusal(Exception):
@@ -107,6 +107,7 @@ class Engine:
         self.update_state = "completed"
         self.answer_of_task = lambda service, node: None  # or its state and error
         self.status = None  # of hactl; None is that of a healthy cluster, as it is deployed
+        self.level = 9  # of that healthy cluster
         self.control = ""
         self.history = []  # the services after each `docker stack deploy`
         self.runs_checks = False  # with the haagent and hapool of the build
@@ -350,7 +351,7 @@ class Engine:
         members = sorted(re.findall(r"[\d.]+", " ".join(
             value for key, value in labels.items() if "_IP" in key)))
         return {"cluster_id": labels.get("hawser.HA_CLUSTER_ID") or "0123456789abcdef",
-                "leader": primary, "holder": primary, "level": {"in_force": 9},
+                "leader": primary, "holder": primary, "level": {"in_force": self.level},
                 "raft": {"leader": primary},
                 "declaration": {"primary": primary, "failover": env.get("HA_FAILOVER")},
                 "members": [{"name": f"node{address[-1]}", "address": address, "is_fresh": True}

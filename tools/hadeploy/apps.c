@@ -31,7 +31,7 @@ refuse_other_changes(struct deployment *d)
     check_gateways(d);
     d->plan = plan_make(&d->swarm, stack_make(d));
     if (d->swarm.tasks == NULL) {
-        survey_refuse();
+        survey_refuse(d->survey_failure);
     }
     if (!is_file_deployed(d) || !matches(d->plan.restarts, "^(pgpool)?$") ||
         *d->plan.added != '\0') {

@@ -255,7 +255,18 @@ subnet_has_member(const char *subnet)
 static void
 check_network(const struct deployment *d, const char *name, const char *cure)
 {
-    EACH(range, below(swarm_find(d->swarm.networks, "Name", name), "IPAM.Config"))
+    const json_t *by_name = swarm_find(d->swarm.networks, "Name", name);
+    const json_t *network = by_name != NULL ? by_name : swarm_find(d->swarm.networks, "Id", name);
+
+    if (*fact(network, "Error") != '\0') {
+        TELL("fault the stack uses the network %s, which Docker lists but cannot inspect: %s. "
+             "Swarm may have found no addresses for it, and then its tasks would never start. "
+             "To fix it: %s",
+             name,
+             fact(network, "Error"),
+             cure);
+    }
+    EACH(range, below(by_name, "IPAM.Config"))
     {
         if (subnet_has_member(fact(range, "Subnet"))) {
             TELL("%s the Swarm's network %s has the subnet %s, which overlaps with the machines' "

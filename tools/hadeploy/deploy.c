@@ -65,8 +65,9 @@ judge_plan(const struct deployment *d)
 
     if (d->swarm.tasks == NULL) {
         refuse_unless_forced(format("Swarm does not describe the stack %s, so a deployment may "
-                                    "stop the writes or weaken the policy",
-                                    get("STACK")),
+                                    "stop the writes or weaken the policy. %s",
+                                    get("STACK"),
+                                    d->survey_failure),
                              "Try again");
     } else if (*d->plan.danger != '\0') {
         refuse_unless_forced(d->plan.danger, "Bring that member back, or remove it");
@@ -142,6 +143,7 @@ deploy_check(struct deployment *d)
     end_if_faulty();
     trials_of_variables(d);
     d->plan = plan_make(&d->swarm, stack_make(d));
+    rollback_check_level(d);
     end_if_faulty();
     await_earlier_update(d);
     versions_check(d);
@@ -321,31 +323,6 @@ wait_for_all(const struct deployment *d)
     wait_for_primary(d); /* one that restarts may hand over */
 }
 
-/* A name that has moved no longer leads to the former image. */
-static void
-tell_way_back(const struct deployment *d)
-{
-    const char *variables = "";
-
-    for (const struct image *image = d->images; image < d->images + d->n_images; image++) {
-        const char *former =
-            picture_text(service_of(d, image->kind), "Spec.TaskTemplate.ContainerSpec.Image");
-
-        if (same(image->had.reference, image->name) && strchr(former, '@') == NULL) {
-            former = picture_text(container_of(d, image->kind), "Image");
-        }
-        if (*former != '\0' && names_contain(d->plan.new_images, image->kind)) {
-            variables = format("%s%s=%s ", variables, image->variable, former);
-        }
-    }
-    if (*variables != '\0') {
-        TELL("complain hawser: the way back: %s%s%s",
-             variables,
-             me("deploy --wait"),
-             is("gateway", "haproxy") ? " --gateway haproxy" : "");
-    }
-}
-
 void
 verb_deploy(struct deployment *d)
 {
@@ -355,7 +332,7 @@ verb_deploy(struct deployment *d)
     d->has_job = !needs_certificate() && job_has_news(d) && !is_set("cluster_id");
     deploy_check(d);
     deploy_stage(d);
-    tell_way_back(d);
+    rollback_print_command(d);
     if (names_contain(d->plan.restarts, "database") && is_set("head") && !is_set("force")) {
         STEP("wait_for_replay");
     }

@@ -24,6 +24,7 @@ struct image {
     const char *variable;  /* that names it */
     const char *name;      /* as the owner writes it */
     const json_t *local;   /* what has that name on this manager, or NULL */
+    const char *error;     /* Docker's, if `local` is NULL */
     const char *content;   /* a sum; "" = unknown */
     const char *built;     /* a time */
     const char *reference; /* that the stack gets */
@@ -61,6 +62,8 @@ struct deployment {
     json_t *status;     /* of hactl; NULL if no agent has answered */
     int health;         /* the exit status of that */
 
+    const char *survey_failure; /* for survey_refuse(); NULL if Docker has answered all questions */
+
     /* From the files. */
     const char *kept;  /* the variables without secrets */
     json_t *extras;    /* variables of other programs */
@@ -95,7 +98,8 @@ void survey_ask(struct deployment *d);
 /* Refuses a survey that is incomplete. */
 void survey_demand(const struct deployment *d);
 void survey_ask_agents(struct deployment *d);
-_Noreturn void survey_refuse(void);
+/* `failure` is a sentence without its full stop, and quotes Docker's error. */
+_Noreturn void survey_refuse(const char *failure);
 const json_t *service_of(const struct deployment *d, const char *name);
 const char *label_of(const struct deployment *d, const char *service, const char *label);
 json_t *variables_of(const json_t *service);
@@ -172,6 +176,10 @@ void image_choose(const struct deployment *d, struct image *image, bool is_pinne
 void image_keep(struct image *image);
 /* False after a message if this manager cannot run it. */
 bool image_demand(const struct image *image);
+/* After image_demand(): quotes Docker's errors, and tells how to get the missing images back. */
+void images_explain_missing(const struct deployment *d);
+/* The commands that restore a pruned image from the archive in its release files. */
+const char *image_load_commands(const char *kind, const char *reference);
 bool image_is_older(const json_t *image, const json_t *other);
 /* Whether its name is one that release files or `init --registry` give. */
 bool image_is_of_a_release(const struct image *image);
@@ -183,6 +191,13 @@ bool image_knows(const struct deployment *d, const char *variable);
 
 void versions_check(const struct deployment *d);
 void versions_name_left_behind(const struct deployment *d);
+
+/* ---- rollback.c ---- */
+
+/* Refuses a database image whose agent cannot read the cluster's state. Needs the plan. */
+void rollback_check_level(const struct deployment *d);
+/* Prints the command that deploys the current images again, and what it depends on. */
+void rollback_print_command(const struct deployment *d);
 
 /* ---- probes.c ---- */
 

@@ -135,6 +135,7 @@ verb_distribute(struct deployment *d)
             choose(d, &d->images[i]);
         }
     }
+    images_explain_missing(d);
     end_if_faulty();
     for (size_t i = 0; i < d->n_images; i++) {
         if (is_sent(&d->images[i])) {

@@ -19,12 +19,17 @@
 void
 images_name(struct deployment *d)
 {
+    const char *overrides = ""; /* `distribute` sends the right images only if it gets these too */
     bool needs_login = false;
 
     for (char **kind = items("database " GATEWAYS); *kind != NULL; kind++) {
         const char *variable = format("HAWSER_%s_IMAGE", in_capitals(*kind));
         const char *value = get_or(variable, get(format("image_of_%s", *kind)));
 
+        if (*place_of_variable(variable) == '\0' &&
+            !same(value, get(format("image_of_%s", *kind)))) {
+            overrides = format("%s%s=%s ", overrides, variable, value);
+        }
         set(variable, value);
         needs_login |= strchr(value, '/') != NULL;
         if (same(*kind, "database") || names_contain(d->gateways, *kind)) {
@@ -32,6 +37,7 @@ images_name(struct deployment *d)
                 (struct image){.kind = *kind, .variable = variable, .name = value};
         }
     }
+    set_here("image_overrides", overrides);
     set("REGISTRY_LOGIN", needs_login ? "--with-registry-auth" : "");
 }
 
@@ -110,9 +116,11 @@ images_ask(struct deployment *d)
 
         recall(d, image);
         image->local = json_array_get(json_loads(answer.text, 0, NULL), 0);
+        image->error = error_of(&answer);
         image->had.local = image->local;
         if (image->local == NULL && answer.status != ABSENT && answer.status != UNANSWERED) {
-            survey_refuse();
+            survey_refuse(
+                format("Reading the image %s failed: %s", image->name, error_of(&answer)));
         }
         if (*image->had.name != '\0' && !same(image->had.reference, image->name)) {
             image->had.local =
@@ -231,16 +239,60 @@ image_choose(const struct deployment *d, struct image *image, bool is_pinned)
     set_here(image->variable, image->reference);
 }
 
+const char *
+image_load_commands(const char *kind, const char *reference)
+{
+    const char *load = format("docker load -i hawser-%s.tar.gz", kind);
+    const char *pin = strrchr(reference, '-');
+
+    /* The archive has the tag of the release, without the pin. */
+    return pin != NULL && matches(pin, "^-[0-9a-f]{12}$")
+               ? format(
+                     "%s && docker tag %.*s %s", load, (int)(pin - reference), reference, reference)
+               : load;
+}
+
 /* A manager that runs no gateway may have lost that image, and must still be able to deploy. */
+static bool
+is_needed_here(const struct image *image)
+{
+    return !image->is_kept || same(image->kind, "database") || is("verb", "distribute");
+}
+
+void
+images_explain_missing(const struct deployment *d)
+{
+    bool needs_loading = false;
+
+    for (const struct image *image = d->images; image < d->images + d->n_images; image++) {
+        /* Without a reference, this command has not chosen the image, and does not use it. */
+        if (image->reference == NULL || image->here != NULL || !is_needed_here(image)) {
+            continue;
+        }
+        TELL("note Docker cannot find %s: %s", image->name, image->error);
+        if (strchr(image->name, '/') != NULL || same(image->kind, "haproxy")) {
+            TELL("note check the image's name and your `docker login`. If the registry has deleted "
+                 "the image, load it from the release files that it came from, and push it again");
+        } else {
+            TELL("note if `docker system prune` has removed that image, run this command in the "
+                 "directory of the release files that it came from: %s",
+                 image_load_commands(image->kind, image->name));
+            needs_loading = true;
+        }
+    }
+    if (needs_loading) {
+        TELL("note before you try again, copy the loaded images to the other nodes: %s",
+             me("distribute"));
+    }
+}
+
 bool
 image_demand(const struct image *image)
 {
     if (image->here == NULL) {
         TELL("%s %s=%s: no such image, neither here nor in a registry; docs/install/swarm.md, step "
              "2, loads or builds it",
-             image->is_kept && !same(image->kind, "database") && !is("verb", "distribute")
-                 ? "warn"
-                 : "fault",
+             is_needed_here(image) ? "fault" : "warn",
              image->variable,
              image->name);
     }

@@ -12,7 +12,7 @@
 #define PROTOCOL "0.5"
 #define INPUT_BYTES_MAX ((size_t)256 << 20)
 /* What one part of this program sets for another. The caller's environment must not. */
-#define OWN_VARIABLES "nodes labels services head answering expelled control"
+#define OWN_VARIABLES "nodes labels services head answering expelled control image_overrides"
 
 /* For the verbs that go on without the Swarm, and are not held up by a wrong line of the file. */
 static void

@@ -34,8 +34,7 @@ probe(const char *key, int seconds, json_t *options)
     const struct outcome answer = ask(format("probe.%s", key), words);
 
     if (answer.status > 0) {
-        TELL("complain %s", answer.complaint);
-        survey_refuse();
+        survey_refuse(format("Starting a test task failed: %s", error_of(&answer)));
     }
     for (char **line = lines_of(answer.text); *line != NULL; line++) {
         char *rest = *line;

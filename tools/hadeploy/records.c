@@ -7,6 +7,7 @@
 #include "base/names.h"
 
 #define TOLD_MAX 50
+#define TIMED_OUT 124 /* the exit status of timeout(1) */
 
 struct record {
     struct record *next;
@@ -132,6 +133,24 @@ ask(const char *key, const json_t *words)
                             part(format("answers/%s.complaint", key))->text};
 }
 
+const char *
+error_of(const struct outcome *answer)
+{
+    const char *all = "";
+
+    for (char **line = lines_of(answer->complaint); *line != NULL; line++) {
+        if (strstr(all, *line) == NULL) {
+            all = format("%s%s%s", all, *all != '\0' ? "; " : "", *line);
+        }
+    }
+    if (*all != '\0') {
+        return format("\"%s\"", all);
+    }
+    return answer->status == TIMED_OUT ? "Docker did not respond in time"
+           : answer->status == 0       ? "Docker's output is incomplete"
+                                       : format("exit status %d", answer->status);
+}
+
 void
 step(const json_t *words)
 {
@@ -188,7 +207,8 @@ end_if_faulty(void)
 const char *
 me(const char *verb)
 {
-    return format("%s %s%s",
+    return format("%s%s %s%s",
+                  same(verb, "distribute") ? get("image_overrides") : "",
                   get("program"),
                   verb,
                   get(same(verb, "distribute") ? "options_of_distribute" : "options"));

@@ -40,6 +40,8 @@ struct outcome {
 
 /* The questions of one run are answered side by side. */
 struct outcome ask(const char *key, const json_t *words);
+/* The distinct lines of a failed question's standard error, or the cause if it printed none. */
+const char *error_of(const struct outcome *answer);
 /* Ends this run if a question is open. */
 void await_answers(void);
 

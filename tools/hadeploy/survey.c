@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/text.h"
 #include "tools/hadeploy/deployment.h"
 
 #define NAMESPACE "com.docker.stack.namespace"
@@ -15,29 +16,120 @@ static const char OF_ENGINE[] =
     "{\"node\":{{json .Swarm.NodeID}},\"name\":{{json .Name}},"
     "\"logs\":{{json .LoggingDriver}},\"swarm\":{{json .Swarm.Cluster}}}";
 
-static json_t *
-ask_json(const char *key, const json_t *words)
-{
-    const struct outcome answer = ask(key, words);
+#define INCOMPLETE 3 /* the exit status of ask_objects if Docker cannot inspect all objects */
 
-    return answer.status == 0 ? json_loads(answer.text, 0, NULL) : NULL;
+/* The refusal quotes the first failure, because the others often follow from it. */
+static void
+note_failure(struct deployment *d, const char *what, const struct outcome *answer)
+{
+    if (d->survey_failure == NULL) {
+        d->survey_failure = format("Reading the %s failed: %s", what, error_of(answer));
+    }
+}
+
+/* A label or a variable of another stack may contain a NUL. */
+static json_t *
+parse(const char *text)
+{
+    return json_loads(text, JSON_ALLOW_NUL, NULL);
 }
 
 static json_t *
-ask_rows(const char *kind, const char *row_format)
+ask_json(struct deployment *d, const char *key, const json_t *words)
 {
-    const struct outcome answer =
-        ask(kind, WORDS("ask_docker", kind, "ls", "--format", row_format));
+    const struct outcome answer = ask(key, words);
+    json_t *json = answer.status == 0 ? parse(answer.text) : NULL;
+
+    if (json == NULL) {
+        note_failure(d, key, &answer);
+    }
+    return json;
+}
+
+static json_t *
+ask_rows(struct deployment *d, const char *kind, const char *row_format)
+{
+    json_t *words = WORDS("ask_docker", kind, "ls", "--format", row_format);
+
+    if (same(kind, "network")) {
+        ADD(words, "--filter=scope=swarm", "--no-trunc");
+    }
+    const struct outcome answer = ask(kind, words);
     json_t *by_name = json_object();
+    bool is_complete = answer.status == 0;
 
     for (char **line = lines_of(answer.text); *line != NULL; line++) {
-        json_t *row = json_loads(*line, 0, NULL);
+        json_t *row = parse(*line);
 
-        if (json_object_set_new(by_name, text_at(row, 0), row) != 0) {
+        is_complete &= json_object_set_new(by_name, text_at(row, 0), row) == 0;
+    }
+    if (!is_complete) {
+        note_failure(d, format("%ss", kind), &answer);
+    }
+    return is_complete ? by_name : NULL;
+}
+
+/* `update` without a hawser.env searches all stacks for Hawser's. */
+static bool
+may_be_own_service(const char *name, const char *stack)
+{
+    return text_begins(name, format("%s_", stack)) ||
+           (is("verb", "recover_file") && matches(name, "_(database|pgpool|pgbouncer)$"));
+}
+
+/* A service that Docker lists but cannot inspect is left out if it belongs to another stack. */
+static json_t *
+ask_services(struct deployment *d, const char *stack)
+{
+    const json_t *words = WORDS("ask_objects", "service");
+    const struct outcome answer = ask("services", words);
+    json_t *services = answer.status == INCOMPLETE ? parse(answer.text) : NULL;
+
+    if (services == NULL) {
+        return ask_json(d, "services", words);
+    }
+    json_t *rows = ask_rows(d, "service", "[{{json .Name}}]");
+    const json_t *row;
+    const char *name;
+
+    json_object_foreach(rows, name, row)
+    {
+        if (may_be_own_service(name, stack) && swarm_find(services, "Spec.Name", name) == NULL) {
+            note_failure(d, format("service %s", name), &answer);
             return NULL;
         }
     }
-    return answer.status == 0 ? by_name : NULL;
+    return rows != NULL ? services : NULL;
+}
+
+/* Docker 29 lists a network for which Swarm has found no addresses, but cannot inspect it. Such a
+ * network gets an entry with "Error", which check_networks() refuses only if the stack uses it. */
+static json_t *
+ask_networks(struct deployment *d)
+{
+    const json_t *words = WORDS("ask_objects", "network", "--filter=scope=swarm");
+    const struct outcome answer = ask("networks", words);
+    json_t *networks = answer.status == INCOMPLETE ? parse(answer.text) : NULL;
+
+    if (networks == NULL) {
+        return ask_json(d, "networks", words);
+    }
+    json_t *rows = ask_rows(d, "network", "[{{json .Name}},{{json .ID}}]");
+    const json_t *row;
+    const char *name;
+
+    json_object_foreach(rows, name, row)
+    {
+        if (swarm_find(networks, "Name", name) == NULL) {
+            json_t *network = json_object();
+
+            put(network, "Name", name);
+            put(network, "Id", text_at(row, 1));
+            put(network, "Error", error_of(&answer));
+            (void)json_array_append_new(networks, network);
+        }
+    }
+    return rows != NULL ? networks : NULL;
 }
 
 /* The forms in which members.c and values.c read the nodes and the services. */
@@ -77,18 +169,21 @@ survey_ask(struct deployment *d)
     const char *filter = format("--filter=label=" NAMESPACE "=%s", stack);
 
     TELL("doing reading what the Swarm runs");
-    d->all_services = ask_json("services", WORDS("ask_objects", "service"));
-    d->swarm.nodes = ask_json("nodes", WORDS("ask_objects", "node"));
-    d->swarm.networks =
-        ask_json("networks", WORDS("ask_objects", "network", "--filter=scope=swarm"));
-    d->swarm.tasks = ask_json("tasks", WORDS("ask_tasks", stack));
-    d->containers = ask_json("containers", WORDS("ask_objects", "container", filter));
-    d->secrets = ask_rows("secret", ROW("hawser.app.of", "hawser.app"));
-    d->configs = ask_rows("config", ROW("hawser.cluster", "hawser.rotation"));
-    d->engine = ask_json("engine", WORDS("ask_docker", "info", "--format", OF_ENGINE));
+    d->all_services = ask_services(d, stack);
+    d->swarm.nodes = ask_json(d, "nodes", WORDS("ask_objects", "node"));
+    d->swarm.networks = ask_networks(d);
+    d->containers = ask_json(d, "containers", WORDS("ask_objects", "container", filter));
+    d->secrets = ask_rows(d, "secret", ROW("hawser.app.of", "hawser.app"));
+    d->configs = ask_rows(d, "config", ROW("hawser.cluster", "hawser.rotation"));
+    d->engine = ask_json(d, "engine", WORDS("ask_docker", "info", "--format", OF_ENGINE));
     const struct outcome client =
         ask("client", WORDS("ask_docker", "version", "--format", "{{.Client.Version}}"));
 
+    if (client.status != 0) {
+        note_failure(d, "version of Docker", &client);
+    }
+    /* Most commands work without the tasks, so this failure must not hide another one. */
+    d->swarm.tasks = ask_json(d, "tasks", WORDS("ask_tasks", stack));
     d->engine = client.status == 0 ? d->engine : NULL;
     (void)json_object_set_new(d->engine, "client", json_integer(strtol(client.text, NULL, 10)));
     d->swarm.services = json_array();
@@ -102,10 +197,12 @@ survey_ask(struct deployment *d)
 }
 
 void
-survey_refuse(void)
+survey_refuse(const char *failure)
 {
-    DIE("Docker does not say what runs in the stack %s; nothing was changed. Try again",
-        get("STACK"));
+    DIE("cannot get the state of the stack %s from Docker, so nothing was changed. %s. Try again; "
+        "if the error remains, check the Swarm with: docker node ls",
+        get_or("STACK", "hawser"),
+        failure);
 }
 
 /* Only the plan needs the tasks, and says so itself. */
@@ -118,7 +215,7 @@ survey_demand(const struct deployment *d)
     if (d->all_services == NULL || json_array_size(d->swarm.nodes) == 0 ||
         d->swarm.networks == NULL || d->containers == NULL || d->secrets == NULL ||
         d->configs == NULL || d->engine == NULL) {
-        survey_refuse();
+        survey_refuse(d->survey_failure != NULL ? d->survey_failure : "Docker lists no node");
     }
 }
 

@@ -127,6 +127,7 @@ trials_of_variables(const struct deployment *d)
                                                : "PgBouncer");
         }
     }
+    images_explain_missing(d);
 }
 
 /* The task plays the member with that address. */

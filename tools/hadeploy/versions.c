@@ -11,6 +11,7 @@
     "set -- $(ls -v /usr/lib/postgresql/*/bin/postgres)\n"                                         \
     "for last; do all=\"${all:-} $($last --version | cut -d ' ' -f 3)\"; done\n"                   \
     "echo data=$(cat \"$PGDATA/PG_VERSION\" 2>/dev/null)\n"                                        \
+    "echo pgbackrest=$(env -i PATH=\"$PATH\" pgbackrest version 2>/dev/null | cut -d ' ' -f 2)\n"  \
     "echo servers=${all# }\n"                                                                      \
     "echo libraries=$(getconf GNU_LIBC_VERSION) $(ldd $last | grep -o 'libicui18n[.a-z0-9]*' | "   \
     "head -n 1)\n"                                                                                 \
@@ -31,6 +32,10 @@ described(const char *key, json_t *words)
         const char *name = strsep(line, "=");
 
         put(facts, name, *line != NULL ? *line : "");
+    }
+    /* "before" also fails for a task that is ending, which is normal during an update. */
+    if (answer.status > 0 && same(key, "after")) {
+        TELL("warn cannot read the versions in the database image: %s", error_of(&answer));
     }
     return answer.status == 0 ? facts : NULL;
 }
@@ -125,6 +130,23 @@ or_unknown(const char *text)
     return *text != '\0' ? text : "unknown";
 }
 
+static void
+add_versions(const struct deployment *d, const char *program, const char *had, const char *wanted)
+{
+    put(d->plan.changes, format("%s: %s -> %s", program, or_unknown(had), or_unknown(wanted)), "");
+}
+
+static void
+warn_of_older_pgbackrest(const char *had, const char *wanted)
+{
+    if (*wanted != '\0' && strverscmp(wanted, had) < 0) {
+        TELL("warn this deployment downgrades pgBackRest from %s to %s, so problems that the newer "
+             "version has fixed can return. Afterwards, test a restore with: hactl backups drill",
+             had,
+             wanted);
+    }
+}
+
 void
 versions_check(const struct deployment *d)
 {
@@ -159,16 +181,11 @@ versions_check(const struct deployment *d)
             is_set("updates") || (same(image->had.name, image->name) && !image->is_of_registry);
 
         check_arguments(former, had, wanted, is_unnamed && is_set("head") && !is_set("force"));
-        put(d->plan.changes,
-            format("Hawser: %s -> %s",
-                   or_unknown(image_label(former, "version")),
-                   or_unknown(image_label(image->local, "version"))),
-            "");
-        put(d->plan.changes,
-            format("PostgreSQL: %s -> %s",
-                   or_unknown(fact(had, "servers")),
-                   or_unknown(fact(wanted, "servers"))),
-            "");
+        add_versions(
+            d, "Hawser", image_label(former, "version"), image_label(image->local, "version"));
+        add_versions(d, "PostgreSQL", fact(had, "servers"), fact(wanted, "servers"));
+        add_versions(d, "pgBackRest", fact(had, "pgbackrest"), fact(wanted, "pgbackrest"));
+        warn_of_older_pgbackrest(fact(had, "pgbackrest"), fact(wanted, "pgbackrest"));
     }
 }
 

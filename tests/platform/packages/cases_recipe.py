@@ -85,6 +85,7 @@ def update_and_go_back(lab, reader, app, note):
     take_new_files(reader, "new")
     said = roll(reader, app, note, recipe())
     check(re.search(r"Hawser: 0\.4\.0 -> 0\.\d.*\n +PostgreSQL: 17\.\d+ -> 17\.", said), said)
+    check(re.search(r"pgBackRest: 2\.[\d.]+ -> 2\.", said), said)
     check(revisions(lab) == {read(f"{reader.dir}/REVISION")[:8]}, "a task runs the former image")
     check("secret pgpool_users" not in said and "config /run" not in said, "a file has changed")
     check("no task restarts" in reader.shell("deploy/hawser deploy --wait"), "it is not settled")
