@@ -27,6 +27,9 @@
 #include "base/require.h"
 #include "store/state/sync.h"
 
+#define START_OVERTAKEN                                                                            \
+    "the start exceeded HA_START_TIMEOUT_MS, and a standby is ready to take over"
+#define START_DISPLACED "the start has not finished, and another member was chosen as the primary"
 #define START_MS 60000     /* HA_START_TIMEOUT_MS, where it is not set */
 #define ROLES_FIRST_MS 500 /* a standby connects again within 200 ms */
 #define ROLES_AGAIN_MS 4000
@@ -216,7 +219,7 @@ holder_watch_operation(struct core *core, struct effect_list *fx)
         effect_pg_kill(core, fx, SHORT_FORK); /* a promotion ends with an open fence */
     } else if ((op == PG_OP_START_PRIMARY || op == PG_OP_START_STANDBY) &&
                (is_overtaken || is_displaced(core)) && may_give_up_promoted(core)) {
-        server_give_up(core, fx);
+        server_abandon_start(core, fx, is_overtaken ? START_OVERTAKEN : START_DISPLACED);
     }
 }
 

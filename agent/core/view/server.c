@@ -234,19 +234,38 @@ effect_pg_kill(struct core *core, struct effect_list *fx, const char *why)
     (void)snprintf(e->pg_kill.why, sizeof e->pg_kill.why, "%s", why);
 }
 
-void
-server_give_up(struct core *core, struct effect_list *fx)
+static bool
+is_starting(const struct core *core)
 {
-    const uint8_t op = core->server.op;
+    return core->server.op == PG_OP_START_PRIMARY || core->server.op == PG_OP_START_STANDBY;
+}
 
-    REQUIRE(op != PG_OP_NONE, "only an operation that is under way is given up");
+static void
+begin_ending(struct core *core, struct effect_list *fx)
+{
+    REQUIRE(core->server.op != PG_OP_NONE, "only an operation that is under way is given up");
     core->server.n_still++;
-    if (op == PG_OP_START_PRIMARY || op == PG_OP_START_STANDBY) {
+    if (is_starting(core)) {
         core->server.start_failures = START_FAILURES_MAX;
     }
     if (core->server.machine.state != SERVER_ENDING) {
         machine_move(&SERVER_MACHINE, &core->server.machine, fx, SERVER_ENDING, core->now);
     }
+}
+
+void
+server_abandon_start(struct core *core, struct effect_list *fx, const char *why)
+{
+    begin_ending(core, fx);
+    effect_pg_kill(core, fx, why);
+}
+
+void
+server_give_up(struct core *core, struct effect_list *fx)
+{
+    const uint8_t op = core->server.op;
+
+    begin_ending(core, fx);
     if (op == PG_OP_PROMOTE) {
         core_explain(core, fx, RULE_PROMOTION_STUCK);
     } else {
@@ -255,6 +274,7 @@ server_give_up(struct core *core, struct effect_list *fx)
     effect_pg_kill(core,
                    fx,
                    op == PG_OP_STOP_FAST ? "the fast shutdown takes too long"
+                   : is_starting(core)   ? "the start made no progress within HA_START_TIMEOUT_MS"
                                          : "the operation makes no progress");
 }
 
@@ -292,7 +312,7 @@ server_note_start(struct core *core, int rc, const char *text)
     const char *fatal;
 
     if (rc == HA_ECANCELED && core->server.n_still != 0) {
-        text = "it made no progress and was ended, see its log";
+        text = "it took too long and was stopped, see its log";
     }
     fatal = text == NULL ? NULL : strstr(text, "FATAL:");
     core->server.start_failures = rc == HA_OK ? 0 : core->server.start_failures + 1;

@@ -31,6 +31,9 @@ bool server_checkpoint_is_overdue(const struct core *core, struct effect_list *f
 /* Ends the operation in flight, and PostgreSQL with it. A start counts as failed for good. */
 void server_give_up(struct core *core, struct effect_list *fx);
 
+/* The same for a start that may still be making progress. `why` goes to the log. */
+void server_abandon_start(struct core *core, struct effect_list *fx, const char *why);
+
 /* Begins an operation on PostgreSQL; false while another runs or a kill is under way. */
 bool effect_pg(struct core *core, struct effect_list *fx, enum pg_op op, const char *from);
 

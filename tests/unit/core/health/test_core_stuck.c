@@ -12,6 +12,8 @@
 
 #include <cmocka.h>
 
+#include "agent/core/primary/rules_holder.h"
+#include "agent/core/view/effects.h"
 #include "agent/core/view/server.h"
 #include "tests/lib/corelab.h"
 
@@ -333,6 +335,26 @@ a_primary_that_recovers_is_not_replaced_by_standbys_that_do_so_too(void **state)
     assert_true(lab_primary(&lab) > 0);
 }
 
+static void
+a_recovery_that_is_too_long_is_not_reported_as_stalled(void **state)
+{
+    static struct core core;
+    static struct effect_list fx;
+
+    (void)state;
+    hang_the_start_of_the_primary(FAILOVER_AUTO);
+    lab_run(&lab, 3000);
+    core = lab.nodes[0].core;
+    core.config.start_ms = 2000;
+    holder_watch_operation(&core, &fx);
+    assert_int_equal(fx.at[fx.n - 1].type, EFFECT_PG_KILL);
+    assert_non_null(strstr(fx.at[fx.n - 1].pg_kill.why, "HA_START_TIMEOUT_MS"));
+    for (size_t i = 0; i < fx.n; i++) {
+        assert_false(fx.at[i].type == EFFECT_LOG &&
+                     strstr(fx.at[i].log.text, "no progress") != NULL);
+    }
+}
+
 /* HA_START_TIMEOUT_MS, shorter and longer than the default: for a start that stands still, and for
  * one that goes on while somebody fit stands by. */
 static void
@@ -439,6 +461,7 @@ main(void)
         cmocka_unit_test(a_standby_that_does_not_finish_its_start_is_started_again),
         cmocka_unit_test(a_primary_that_recovers_for_long_is_replaced),
         cmocka_unit_test(a_primary_that_recovers_is_not_replaced_by_standbys_that_do_so_too),
+        cmocka_unit_test(a_recovery_that_is_too_long_is_not_reported_as_stalled),
         cmocka_unit_test(the_time_for_a_start_is_the_one_that_is_set),
         cmocka_unit_test(a_primary_that_recovers_alone_has_all_the_time_while_it_goes_on),
         cmocka_unit_test(a_declaration_ends_a_recovery_that_lasts),
