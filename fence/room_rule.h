@@ -17,6 +17,7 @@ struct room_standby {
     int64_t measured; /* free then; 0 = not known */
     int64_t coming;   /* what the primary has written since, and the standby will write too */
     bool is_synchronous;
+    int64_t found; /* the most free space that the claim's transaction has seen there */
 };
 
 struct room_disks {
@@ -28,18 +29,20 @@ struct room_disks {
 
 /* The room that the last three take comes back soon, so they may borrow from the reserve. */
 enum room_use {
-    ROOM_BEGINS,   /* a statement that changes rows is about to begin */
-    ROOM_GROWS,    /* a table, an index or a database gets larger */
-    ROOM_REWRITES, /* the same for a copy that replaces a larger original */
-    ROOM_SPILLS,   /* a temporary file gets larger */
-    ROOM_LOGS,     /* WAL was written */
+    ROOM_BEGINS,         /* a statement that changes rows is about to begin */
+    ROOM_GROWS,          /* a table, an index or a database gets larger */
+    ROOM_GROWS_UNLOGGED, /* the same for a temporary or unlogged table or index */
+    ROOM_REWRITES,       /* a copy that replaces a larger original gets larger */
+    ROOM_SPILLS,         /* a temporary file gets larger, or such a copy of an unlogged table */
+    ROOM_LOGS,           /* WAL was written */
     ROOM_USES,
 };
 
 struct room_claim {
     enum room_use use;
-    int64_t taken;     /* by this transaction for this use */
-    int64_t most_room; /* the largest `room` of its earlier verdicts on this use; 0 = none */
+    int64_t taken;      /* by this transaction for this use */
+    int64_t most_room;  /* the largest `room` of its earlier verdicts on this use; 0 = none */
+    int64_t replicated; /* the WAL and the growth of files that it has caused on each standby */
 };
 
 struct room_verdict {

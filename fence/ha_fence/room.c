@@ -141,20 +141,42 @@ measure(struct room_disks *disks, int fd, int64_t unseen)
     }
 }
 
+/* A standby repeats the copy of a database late, so no measurement shows that copy in time. */
+static void
+follow_standbys(struct room_transaction *t, struct room_disks *disks)
+{
+    const bool is_copy = fence_room_work == ROOM_WORK_COPIES;
+
+    for (int i = 0; i < LEASE_ROOMS_MAX; i++) {
+        struct room_standby *standby = &disks->standbys[i];
+
+        t->found[i] = Max(t->found[i], standby->measured - standby->coming);
+        standby->found = t->found[i];
+        if (is_copy) {
+            const int64_t left = standby->found - t->taken[ROOM_GROWS];
+
+            standby->coming = Max(standby->coming, standby->measured - left);
+        }
+    }
+}
+
 struct room_verdict
 fence_room_judge(enum room_use use, int fd, int64_t unseen)
 {
     struct room_transaction *t = &fence_room_transaction;
-    const struct room_claim claim = {use, t->taken[use], t->most_room[use]};
+    const struct room_claim claim = {.use = use,
+                                     .taken = t->taken[use],
+                                     .most_room = t->most_room[use],
+                                     .replicated = t->taken[ROOM_GROWS] + t->taken[ROOM_REWRITES] +
+                                                   t->taken[ROOM_LOGS]};
     struct room_disks disks;
 
     measure(&disks, fd, unseen);
+    follow_standbys(t, &disks);
     const struct room_verdict verdict = room_judge(&disks, &claim);
 
     t->is_used = true;
-    if (claim.taken > RESERVE_SMALL(disks.reserve)) { /* a small claim counts fewer disks */
-        t->most_room[use] = Max(claim.most_room, verdict.room);
-    }
+    t->most_room[use] = Max(claim.most_room, verdict.room);
     last_reserve = disks.reserve;
     if (verdict.room < disks.reserve && use != ROOM_SPILLS) {
         growth->is_short = true;
@@ -188,13 +210,13 @@ fence_room_survey(void)
         (void)fence_is_active();
         measure(&disks, -1, 0);
     }
-    const struct room_verdict small = room_judge(&disks, &(struct room_claim){ROOM_GROWS, 0, 0});
     const struct room_verdict large =
-        room_judge(&disks, &(struct room_claim){ROOM_GROWS, INT64_MAX, 0});
-    const bool takes_rows = small.room >= small.line + RESERVE_SMALL(disks.reserve);
+        room_judge(&disks, &(struct room_claim){.use = ROOM_GROWS, .taken = INT64_MAX});
+    const bool takes_rows =
+        large.room >= RESERVE_FLOOR(disks.reserve) + RESERVE_SMALL(disks.reserve);
 
     growth->is_short = large.fails;
-    fence_shared->room.disk = takes_rows ? large.disk : small.disk;
+    fence_shared->room.disk = large.disk;
     fence_shared->room.stage = disks.reserve == 0                         ? PULSE_ROOM_PLENTY
                                : !has_file_watch                          ? PULSE_ROOM_UNWATCHED
                                : !takes_rows                              ? PULSE_ROOM_NO_ROWS

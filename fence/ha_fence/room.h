@@ -28,6 +28,7 @@ extern struct room_transaction {
     volatile sig_atomic_t is_used;
     int64_t taken[ROOM_USES];
     int64_t most_room[ROOM_USES];
+    int64_t found[LEASE_ROOMS_MAX]; /* as in struct room_standby */
 } fence_room_transaction;
 
 /* Large transactions fail, or did a moment ago: each write is worth a look. */

@@ -29,13 +29,34 @@
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/imports.h"
 
-#define LOOK_BYTES (256 << 10)   /* between two looks, while room is not short */
-#define UNLOGGED_BYTES (1 << 20) /* no logged relation grows by more without a WAL record */
+#define LOOK_BYTES (256 << 10)     /* between two looks, while room is not short */
+#define UNLOGGED_BYTES (512 << 10) /* no logged table grows by more without a WAL record */
 #define XFS_STEP_BYTES ((off_t)1 << 20)
 
-/* An unlogged or temporary table takes no room on a standby. */
+/* The file of a temporary relation is named like t3_16384. An unlogged relation has a file such as
+ * 16384_init next to its other files. */
 static bool
-is_logged(int64_t bytes)
+is_unlogged_file(int fd)
+{
+    char link[32];
+    char path[MAXPGPATH];
+
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    const ssize_t len = readlink(link, path, sizeof path - sizeof "_init");
+
+    path[Max(len, 0)] = '\0';
+    char *slash = strrchr(path, '/');
+
+    if (slash == NULL || slash[1] == 't') {
+        return slash != NULL;
+    }
+    memcpy(slash + 1 + strspn(slash + 1, "0123456789"), "_init", sizeof "_init");
+    return access(path, F_OK) == 0;
+}
+
+/* A new unlogged index gets its _init file only after the build, but the build writes no WAL. */
+static bool
+is_growing_with_wal(int64_t bytes)
 {
     static XLogRecPtr last_record = InvalidXLogRecPtr;
     static int64_t bytes_since = 0;
@@ -71,6 +92,7 @@ static void
 claim(enum room_use use, int fd, off_t offset, int64_t bytes)
 {
     static int64_t unlooked = LOOK_BYTES;
+    static bool is_unlogged = false; /* the relation at the last look */
     const bool is_copy = fence_room_work == ROOM_WORK_COPIES && use == ROOM_GROWS;
     const int saved_errno = errno;
 
@@ -79,10 +101,18 @@ claim(enum room_use use, int fd, off_t offset, int64_t bytes)
         return;
     }
     bytes = is_copy ? growth_of(fd, offset, bytes) : bytes;
+    unlooked += bytes;
+    const bool looks = unlooked >= LOOK_BYTES || *fence_room_is_short;
+
+    if (use != ROOM_SPILLS && !is_copy) {
+        is_unlogged = looks ? is_unlogged_file(fd) : is_unlogged;
+        if (!is_growing_with_wal(bytes) || is_unlogged) {
+            use = use == ROOM_GROWS ? ROOM_GROWS_UNLOGGED : ROOM_SPILLS;
+        }
+    }
     fence_room_transaction.is_used = true;
     fence_room_transaction.taken[use] += bytes;
-    unlooked += bytes;
-    if (unlooked >= LOOK_BYTES || *fence_room_is_short) {
+    if (looks) {
         if (fence_is_active() && fence_page() == NULL) {
             (void)fence_look(); /* a worker of an index build has passed no hook */
         }
@@ -93,7 +123,7 @@ claim(enum room_use use, int fd, off_t offset, int64_t bytes)
         }
         unlooked = 0;
     }
-    if (use != ROOM_SPILLS && !is_copy && !RecoveryInProgress() && is_logged(bytes)) {
+    if ((use == ROOM_GROWS || use == ROOM_REWRITES) && !is_copy && !RecoveryInProgress()) {
         fence_room_count_growth(bytes);
     }
     errno = saved_errno;

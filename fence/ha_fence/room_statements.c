@@ -4,8 +4,11 @@
 
 #include "access/xact.h"
 #include "access/xlog.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_class.h"
 #include "executor/executor.h"
 #include "tcop/utility.h"
+#include "utils/lsyscache.h"
 
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/room_wal.h"
@@ -14,14 +17,41 @@ static ExecutorStart_hook_type next_executor_start = NULL;
 static ProcessUtility_hook_type next_process_utility = NULL;
 static emit_log_hook_type prev_emit_log = NULL;
 
+static bool
+is_logged(Oid relation)
+{
+    return OidIsValid(relation) && get_rel_persistence(relation) == RELPERSISTENCE_PERMANENT;
+}
+
+/* `node` is a plan or COPY FROM. A plan takes a stronger lock on a table whose rows it changes or
+ * locks than on a table that it only reads. */
+static bool
+changes_logged_table(const Node *node)
+{
+    ListCell *cell;
+
+    if (IsA(node, CopyStmt)) {
+        return is_logged(RangeVarGetRelid(((const CopyStmt *)node)->relation, NoLock, true));
+    }
+    foreach (cell, ((const PlannedStmt *)node)->rtable) {
+        const RangeTblEntry *entry = lfirst(cell);
+
+        if (entry->rtekind == RTE_RELATION && entry->rellockmode > AccessShareLock &&
+            is_logged(entry->relid)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Changes that grow no file still leave WAL, which stays while an archive or a slot needs it. */
 FENCE_RARE static void
-admit(void)
+admit(const Node *node)
 {
     if (fence_room_work != ROOM_WORK_FREES && !RecoveryInProgress()) {
         const struct room_verdict verdict = fence_room_judge(ROOM_BEGINS, -1, 0);
 
-        if (verdict.fails) {
+        if (verdict.fails && (verdict.disk == ROOM_OWN_DISK || changes_logged_table(node))) {
             fence_room_fail(&verdict);
         }
     }
@@ -33,7 +63,7 @@ room_executor_start(QueryDesc *query, int eflags)
     if (*fence_room_is_short && (eflags & EXEC_FLAG_EXPLAIN_ONLY) == 0 &&
         (query->operation != CMD_SELECT || query->plannedstmt->hasModifyingCTE ||
          query->plannedstmt->rowMarks != NIL)) {
-        admit();
+        admit((const Node *)query->plannedstmt);
     }
     next_executor_start(query, eflags);
 }
@@ -90,7 +120,7 @@ room_process_utility(PlannedStmt *stmt,
     if (IsA(node, TransactionStmt) && ((const TransactionStmt *)node)->gid != NULL) {
         fence_room_wal_commit(); /* COMMIT PREPARED waits before its transaction's own commit */
     } else if (IsA(node, CopyStmt) && ((const CopyStmt *)node)->is_from && *fence_room_is_short) {
-        admit();
+        admit(node);
     } else if (IsA(node, CreateStmt) || IsA(node, CreateTableAsStmt) || IsA(node, IndexStmt) ||
                IsA(node, CreateSeqStmt) || IsA(node, CreatedbStmt)) {
         fence_room_require_inodes();

@@ -7,6 +7,7 @@
 #include "store/state/reign_cause.h"
 
 #define ORPHANS_LEAST (16U << 20)
+#define LAG_LEAST (16U << 20)
 #define STEP_DOWN_SHOWN_MS 900000
 #define FREE_TO_DO                                                                                 \
     "Enlarge the disk, remove other files from it, or DROP or TRUNCATE a table. Delete nothing "   \
@@ -28,13 +29,46 @@ fullest_at(const struct picture *p, enum room_stage stage)
     return m != NULL ? m : p->leader;
 }
 
+/* The primary also counts the space that a standby will need for what it has yet to replay. */
+static void
+add_short_standby(const struct finder *f, const struct picture_member *m, const char *what)
+{
+    const uint64_t lsn = f->picture->leader->status.pg.lsn;
+    const uint64_t replayed = m->status.pg.replay_lsn;
+    const bool is_behind = lsn >= replayed + LAG_LEAST;
+    char backlog[64] = "";
+
+    if (is_behind) {
+        (void)snprintf(backlog,
+                       sizeof backlog,
+                       " and has yet to replay %llu MB of WAL",
+                       (unsigned long long)((lsn - replayed) >> 20));
+    }
+    finding_advise(
+        finding_add(f,
+                    NULL,
+                    "%s, because commits need the standby %s, which has %llu MB of free disk "
+                    "space%s",
+                    what,
+                    m->name,
+                    (unsigned long long)(m->status.disk_free >> 20),
+                    backlog),
+        is_behind ? "Wait until that standby has caught up, and start any standby that is down. "
+                    "If the problem remains, enlarge that disk or remove other files from it. "
+                    "Delete nothing in PGDATA by hand."
+                  : FREE_TO_DO,
+        NULL);
+}
+
 /* Equal disks take turns at being the fullest, so the finding is about the cluster. */
 static void
 find_stage(const struct finder *f, enum room_stage stage, const char *what)
 {
     const struct picture_member *m = fullest_at(f->picture, stage);
 
-    if (m != NULL) {
+    if (m != NULL && m != f->picture->leader) {
+        add_short_standby(f, m, what);
+    } else if (m != NULL) {
         finding_advise(finding_add(f,
                                    NULL,
                                    "%s, because the disk of %s has only %llu MB free",

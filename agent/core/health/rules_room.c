@@ -51,6 +51,14 @@ room_standby(const struct core *core, size_t slot)
                : NULL;
 }
 
+const struct status *
+room_streaming_standby(const struct core *core, size_t slot)
+{
+    const struct status *st = room_standby(core, slot);
+
+    return st != NULL && st->pg.is_streaming ? st : NULL;
+}
+
 /* Under HA_SYNC=on the primary goes on alone. */
 uint32_t
 room_count_needed(const struct core *core)

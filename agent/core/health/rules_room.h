@@ -23,6 +23,9 @@ bool room_is_elsewhere(const struct core *core);
 /* The standby that runs in that slot of the state's members, or NULL. */
 const struct status *room_standby(const struct core *core, size_t slot);
 
+/* The same, if it streams. Only such a standby is sure to store all that the primary writes. */
+const struct status *room_streaming_standby(const struct core *core, size_t slot);
+
 /* So many of the synchronous standbys must run, or commits stop. */
 uint32_t room_count_needed(const struct core *core);
 

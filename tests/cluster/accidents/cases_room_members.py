@@ -37,7 +37,7 @@ def two_small_standbys(site):
 
 @situation(has_plain=False, env={"HA_SYNC": "on"})
 def unequal_disks(site):
-    rewrite_fails(site, 600, 700, FREE_MB)
+    rewrite_fails(site, 800, 700, 350)
 
 
 @of_cluster

@@ -19,7 +19,7 @@ def copy_of(mb):
 
 def several_statements(site):
     site.sparse_table(200)
-    site.begin(1000, 1000, 330)
+    site.begin(1000, 1000, 200)
     site.expect(FULL, "VACUUM FULL big")
     check("the standby n3" in site.said and "TRUNCATE" in site.said, site.said)
     for node in site.nodes:
@@ -172,12 +172,12 @@ def small_inserts(site):
     site.check_unharmed(wiki_may_get=[FULL])
 
 
-def copy_of_database_fails(site, strategy):
+def copy_of_database_fails(site, strategy, second_mb=FREE_MB):
     if int(site.sql("SHOW server_version_num")) < 150000:
         raise Skip("CREATE DATABASE has no STRATEGY")
     site.sql("CREATE DATABASE model OWNER shop")
     site.sparse_table(TOO_MUCH_MB, database="model")
-    site.begin(FREE_MB if site.is_plain else 1500, FREE_MB, FREE_MB)
+    site.begin(FREE_MB if site.is_plain else 1500, second_mb, FREE_MB)
     site.expect(FULL, f"CREATE DATABASE copy TEMPLATE model STRATEGY {strategy}")
     site.check_unharmed()
     known = site.sql("SELECT oid FROM pg_database").split()
@@ -195,6 +195,11 @@ def create_database_by_wal(site):
 @situation
 def create_database_by_files(site):
     copy_of_database_fails(site, "file_copy")
+
+
+@situation(has_plain=False)
+def create_database_by_files_beside_one_small_standby(site):
+    copy_of_database_fails(site, "file_copy", second_mb=1500)
 
 
 @situation

@@ -433,6 +433,26 @@ a_lack_of_room_hides_a_low_disk_but_no_hung_server(void **state)
     assert_null(strstr(look(), "sick(hidden)"));
 }
 
+static void
+a_needed_standby_that_is_behind_is_not_said_to_be_full(void **state)
+{
+    struct status *primary = &scene_peer(&core, 0)->status;
+    struct status *standby = &scene_peer(&core, 2)->status;
+
+    (void)state;
+    primary->pg.room = (struct room_facts){.stage = ROOM_NO_ROWS, .fullest = 3};
+    for (uint64_t lag_mb = 0; lag_mb <= 2400; lag_mb += 2400) {
+        primary->pg.lsn = standby->pg.replay_lsn + (lag_mb << 20);
+        assert_non_null(strstr(look(), "Writes fail: no_room"));
+        char *said = json_dumps(json_array_get(board.before, 0), 0);
+
+        assert_non_null(strstr(said, "the standby n3"));
+        assert_int_equal(strstr(said, "2400 MB of WAL") != NULL, lag_mb != 0);
+        assert_int_equal(strstr(said, "TRUNCATE") != NULL, lag_mb == 0);
+        free(said);
+    }
+}
+
 int
 main(void)
 {
@@ -452,6 +472,7 @@ main(void)
         cmocka_unit_test_setup(a_failing_archive_stays_until_the_next_primary_has_tried_it, set_up),
         cmocka_unit_test_setup(
             diverged_commits_are_a_note_only_after_a_failover_that_needed_no_consent, set_up),
+        cmocka_unit_test_setup(a_needed_standby_that_is_behind_is_not_said_to_be_full, set_up),
         cmocka_unit_test_setup(a_lack_of_room_hides_a_low_disk_but_no_hung_server, set_up),
         cmocka_unit_test_setup(no_rule_that_asks_for_attention_is_green, set_up),
         cmocka_unit_test_setup(a_former_primary_that_is_lost_as_a_standby_has_caused_no_failover,
