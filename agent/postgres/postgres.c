@@ -561,6 +561,12 @@ postgres_check_directory(struct postgres *pg, uint32_t question, const char *pat
 }
 
 void
+postgres_request_checkpoint(struct postgres *pg, uint64_t replayed_lsn)
+{
+    pg_lean_request_checkpoint(pg, replayed_lsn);
+}
+
+void
 postgres_check_roles(struct postgres *pg)
 {
     pg_roles_check(pg);

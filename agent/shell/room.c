@@ -22,14 +22,17 @@ tell_module(struct agent *agent)
     int lacking;
 
     for (size_t i = 0; i < state_slots(&core->state); i++) {
-        const struct status *st = room_standby(core, i);
+        const struct status *st = room_streaming_standby(core, i);
+        const struct status *running = room_standby(core, i);
 
         if (st != NULL) {
             rooms[i] = (struct lease_room){.free_bytes = st->room_bytes,
                                            .received_lsn = st->room_received_lsn,
                                            .replayed_lsn = st->room_replayed_lsn,
                                            .is_synchronous = core->state.sync_set >> i & 1};
-            (void)text_copy(rooms[i].name, sizeof rooms[i].name, st->name);
+        }
+        if (running != NULL) { /* the answer about a directory can name any of them */
+            (void)text_copy(rooms[i].name, sizeof rooms[i].name, running->name);
         }
     }
     lease_page_set_rooms(
@@ -37,6 +40,21 @@ tell_module(struct agent *agent)
     if (room_has_answer(core, &lacking)) {
         lease_page_answer_directory(&agent->page, core->pg.room.question, lacking);
     }
+}
+
+static void
+pass_on_checkpoint_requests(struct agent *agent)
+{
+    uint64_t replayed_lsn = 0;
+
+    for (size_t i = 0; i < state_slots(&agent->core.state); i++) {
+        const struct status *st = room_streaming_standby(&agent->core, i);
+
+        if (st != NULL && st->pg.room.needs_checkpoint && st->pg.replay_lsn > replayed_lsn) {
+            replayed_lsn = st->pg.replay_lsn;
+        }
+    }
+    postgres_request_checkpoint(agent->postgres, replayed_lsn);
 }
 
 void
@@ -49,6 +67,9 @@ room_run_effect(struct agent *agent, const struct effect *e)
         postgres_check_directory(agent->postgres, asker->question, asker->directory);
     } else if (agent->page.at != NULL) {
         tell_module(agent);
+        if (agent->postgres != NULL) {
+            pass_on_checkpoint_requests(agent);
+        }
     }
 }
 

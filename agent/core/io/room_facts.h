@@ -27,6 +27,7 @@ struct room_facts {
     bool has_failed; /* lately a statement has failed for want of room */
     char failed_in[ROOM_NAME_MAX]; /* its database; "" = not known */
     bool is_full;                  /* a standby that is not started again until it has room */
+    bool needs_checkpoint; /* a standby is short of space, and has WAL that it could remove */
 
     /* CREATE TABLESPACE waits to hear whether the standbys have this directory; 0 = none does. */
     uint32_t question;

@@ -50,8 +50,9 @@ struct scrub_wish {
 struct scrub_facts {
     uint64_t passed_s; /* when these data last passed; 0 = never */
     uint64_t done_bytes;
-    uint64_t total_bytes;  /* an estimate; 0 = no scrub has begun */
-    uint64_t orphan_bytes; /* of the files that belonged to no table in the last pass */
+    uint64_t total_bytes;       /* an estimate; 0 = no scrub has begun */
+    uint64_t orphan_bytes;      /* of the files that belonged to no table in the last pass */
+    bool has_unchecked_orphans; /* an open transaction kept the last pass from checking files */
     bool lacks_checksums;
     bool has_read_cache; /* the last pass, because its file system cannot read past the cache */
     bool awaits_checkpoint;

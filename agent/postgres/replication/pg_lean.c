@@ -1,6 +1,10 @@
 /*
- * A standby removes WAL only at a checkpoint of the primary that comes after its own slots have
- * moved. So the primary makes a series of checkpoints, also when only a standby is short of room.
+ * Only a checkpoint removes WAL, but each checkpoint also causes more WAL, because pages are logged
+ * in full again. So each member checks whether its own disk has WAL that is worth removing.
+ *
+ * A standby removes WAL at a restartpoint, which needs a new checkpoint of the primary. It usually
+ * needs two, because it keeps the WAL since its last restartpoint for a rewind of the primary. The
+ * standby therefore requests checkpoints in its status until that WAL is gone.
  */
 #include "agent/postgres/replication/pg_lean.h"
 
@@ -16,18 +20,18 @@
 
 #define CARE_MS 500
 #define ENDS_BYTES (1ULL << 30) /* more than the usual wal_keep_size takes back */
-#define SERIES 6
-#define SOON_MS 3000
-#define SELDOM_MS 60000 /* an archive or a slot may have let WAL go meanwhile */
+#define OWN_MS 3000             /* between two checkpoints for this server's disk */
+#define NEEDED_STANDBY_MS 6000  /* for a standby's disk, if statements may fail soon */
+#define SPARE_STANDBY_MS 40000  /* for a standby's disk otherwise */
 #define CHECKPOINT_MS 600000
 
 struct pg_lean {
     struct pg_session *session;
     bool is_lean;
+    bool is_short;
     uint64_t care_at_ms;
     uint64_t checkpoint_ms;
-    uint64_t series_lsn; /* where the WAL was at the first checkpoint of the series */
-    unsigned n_checkpoints;
+    uint64_t checkpoint_lsn; /* where the WAL ended before that checkpoint */
 };
 
 uint64_t
@@ -45,23 +49,54 @@ on_checkpoint(void *data, const struct pg_answer *answer)
     pg_session_reset(lean->session);
 }
 
-/* A restartpoint costs nothing where the primary has made no checkpoint. */
 static void
-make_checkpoint(struct postgres *pg, uint64_t reserve, uint64_t now)
+make_checkpoint(struct postgres *pg, uint64_t interval_ms)
 {
     struct pg_lean *lean = pg->lean;
+    const uint64_t now = uv_now(pg->config.loop);
 
-    if (pg->facts.lsn - lean->series_lsn >= reserve / 16) {
-        lean->series_lsn = pg->facts.lsn;
-        lean->n_checkpoints = 0;
-    }
-    const bool is_soon = lean->n_checkpoints < SERIES || pg->facts.is_in_recovery;
-
-    if (now >= lean->checkpoint_ms + (is_soon ? SOON_MS : SELDOM_MS) && pg->op.type == PG_OP_NONE &&
+    if (now >= lean->checkpoint_ms + interval_ms && pg->op.type == PG_OP_NONE &&
         !pg->look.are_logins_locked && !pg_session_is_busy(lean->session)) {
         lean->checkpoint_ms = now;
-        lean->n_checkpoints++;
+        lean->checkpoint_lsn = pg->facts.lsn;
         (void)pg_session_ask(lean->session, "CHECKPOINT", CHECKPOINT_MS, on_checkpoint, lean);
+    }
+}
+
+bool
+pg_lean_is_short(const struct postgres *pg)
+{
+    return pg->lean->is_short;
+}
+
+/* The closer the disk is to the reserve, the less WAL is worth a checkpoint. A restartpoint costs
+ * nothing if the primary has made no checkpoint. */
+void
+pg_lean_note_needed_wal(struct postgres *pg, uint64_t lsn)
+{
+    const uint64_t reserve = pg_lean_reserve_bytes(pg);
+    const uint64_t free_bytes = surplus_free_bytes(pg);
+    const uint64_t margin = free_bytes > reserve ? free_bytes - reserve : 0;
+
+    if (pg_session_is_busy(pg->lean->session)) {
+        return; /* the running checkpoint is about to remove some of the files */
+    }
+    pg->look.has_removable_wal = pg->lean->is_short && surplus_bytes_before(pg, lsn) > margin / 4;
+    if (pg->look.has_removable_wal) {
+        make_checkpoint(pg, OWN_MS);
+    }
+}
+
+/* A standby that has not replayed the last checkpoint yet has no use for another one. */
+void
+pg_lean_request_checkpoint(struct postgres *pg, uint64_t replayed_lsn)
+{
+    const uint8_t stage = pg->facts.room.stage;
+    const bool is_urgent = stage >= ROOM_LEAN && stage <= ROOM_NO_ROWS;
+
+    if (replayed_lsn > pg->lean->checkpoint_lsn && pg->facts.run == PG_RUN_UP &&
+        !pg->facts.is_in_recovery) {
+        make_checkpoint(pg, is_urgent ? NEEDED_STANDBY_MS : SPARE_STANDBY_MS);
     }
 }
 
@@ -71,7 +106,6 @@ pg_lean_on_look(struct postgres *pg)
     struct pg_lean *lean = pg->lean;
     const uint64_t now = uv_now(pg->config.loop);
     const uint64_t reserve = pg_lean_reserve_bytes(pg);
-    const uint8_t stage = pg->facts.room.stage;
 
     if (now < lean->care_at_ms || pg->facts.run != PG_RUN_UP || (reserve == 0 && !lean->is_lean)) {
         return;
@@ -80,6 +114,8 @@ pg_lean_on_look(struct postgres *pg)
     const uint64_t free_bytes = reserve == 0 ? UINT64_MAX : surplus_free_bytes(pg);
     const bool is_lean = free_bytes < RESERVE_LEAN(reserve) + (lean->is_lean ? ENDS_BYTES : 0);
 
+    lean->is_short = free_bytes < RESERVE_LEAN(reserve);
+    pg->look.has_removable_wal &= lean->is_short;
     if (is_lean != lean->is_lean) {
         pg_log(pg,
                LOG_LEVEL_INFO,
@@ -88,11 +124,7 @@ pg_lean_on_look(struct postgres *pg)
                is_lean ? "the disk is short of room: PostgreSQL keeps little WAL"
                        : "PostgreSQL keeps its usual WAL again");
         lean->is_lean = is_lean;
-        lean->n_checkpoints = 0;
         pg_settings_renew(pg);
-    } else if (free_bytes < RESERVE_LEAN(reserve) ||
-               (stage >= ROOM_LEAN && stage <= ROOM_NO_ROWS)) {
-        make_checkpoint(pg, reserve, now);
     }
 }
 

@@ -209,7 +209,7 @@ may_rest(const struct postgres *pg, uint64_t now)
     const struct pg_slots_control *s = pg->slots;
 
     return pg->look.beats != 0 && pg->look.n_member_slots == s->wish.n && now < s->rests_until_ms &&
-           movable_lsn(pg) < s->rests_until_lsn;
+           movable_lsn(pg) < s->rests_until_lsn && !pg->look.has_removable_wal;
 }
 
 /* pg_hba.conf keeps out new sessions only. */

@@ -30,6 +30,7 @@
 #define KEEP_MIN (128ULL << 20)
 #define STEP_BYTES (16U << 20) /* of WAL between two questions */
 #define CARE_MS 1000
+#define NEEDS_MS 1500
 #define TIMEOUT_MS 30000
 
 /* clang-format off */
@@ -39,6 +40,10 @@ static const char HOLDERS[] =
     "SELECT slot_name, restart_lsn, active, "
     SETTING("wal_keep_size") ", " SETTING("max_slot_wal_keep_size")
     " FROM pg_catalog.pg_replication_slots WHERE restart_lsn IS NOT NULL AND " SQL_SLOT_IS_VALID;
+static const char NEEDS[] =
+    "SELECT slot_name, restart_lsn, active, NULL FROM pg_catalog.pg_replication_slots"
+    " WHERE restart_lsn IS NOT NULL AND " SQL_SLOT_IS_VALID
+    " UNION ALL SELECT NULL, NULL, NULL, " SETTING("wal_keep_size");
 #define END_SENDER \
     "SELECT pg_catalog.pg_terminate_backend(active_pid) FROM pg_catalog.pg_replication_slots" \
     " WHERE slot_name" SQL_EQ "'%s';"
@@ -259,6 +264,30 @@ on_holders(void *data, const struct pg_answer *answer)
     pg_text_free(&sql);
 }
 
+/* On a standby, the primary's slot does not count, because it follows the restartpoints. */
+static void
+on_needs(void *data, const struct pg_answer *answer)
+{
+    struct slots_room *room = data;
+    struct postgres *pg = room->pg;
+    uint64_t lsn = pg->facts.is_in_recovery ? pg_archive_kept_lsn(pg) : UINT64_MAX;
+
+    for (int i = 0; answer->rc == HA_OK && i < answer->n_rows; i++) {
+        const char *keep_mb = pg_answer_get(answer, i, COL_KEEP_MB);
+        const char *address = owner(room, answer, i);
+
+        if (keep_mb[0] != '\0') {
+            const uint64_t kept = least(position(pg), strtoull(keep_mb, NULL, 10) << 20);
+
+            lsn = least(lsn, position(pg) - kept);
+        } else if (address == NULL || !is_writer(room->wish, address)) {
+            lsn = least(lsn, restart_lsn(answer, i));
+        }
+    }
+    pg_lean_note_needed_wal(pg, answer->rc == HA_OK ? lsn : 0);
+    pg_session_reset(room->session);
+}
+
 static bool
 is_behind(const struct pg_slots *wish, const char *address, uint64_t lsn)
 {
@@ -314,8 +343,13 @@ slots_room_care(struct slots_room *room)
     }
     room->at_ms = now + CARE_MS;
     report(room);
-    if (!pg_session_is_busy(room->session) &&
-        (room->pg->settings.slot_keep_mb != 0 || is_due(room))) {
+    if (pg_session_is_busy(room->session)) {
+        return;
+    }
+    if (pg_lean_is_short(room->pg) && now >= room->needs_at_ms) {
+        room->needs_at_ms = now + NEEDS_MS;
+        (void)pg_session_ask(room->session, NEEDS, TIMEOUT_MS, on_needs, room);
+    } else if (room->pg->settings.slot_keep_mb != 0 || is_due(room)) {
         (void)pg_session_ask(room->session, HOLDERS, TIMEOUT_MS, on_holders, room);
     }
 }

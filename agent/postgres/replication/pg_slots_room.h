@@ -15,8 +15,9 @@ struct slots_room {
     struct pg_session *session;
     const struct pg_slots *wish;
     uint64_t at_ms;
-    uint64_t oldest_lsn; /* no member's slot is behind it; 0 = not known */
-    uint64_t asked_lsn;  /* the server's position at that answer */
+    uint64_t needs_at_ms; /* the next question about the WAL that must stay */
+    uint64_t oldest_lsn;  /* no member's slot is behind it; 0 = not known */
+    uint64_t asked_lsn;   /* the server's position at that answer */
     struct {
         char address[HA_ADDRESS_MAX]; /* "" = a free place */
         uint64_t lsn;                 /* the member is whole again when it has this */

@@ -92,18 +92,19 @@ find_oldest(const struct postgres *pg,
     return true;
 }
 
-/* Only the holders of the oldest files are blamed. So a younger slot is safe while an absent member
- * keeps older WAL, and while the checkpoint after a drop is under way. */
-bool
-surplus_find(const struct postgres *pg, uint64_t needed_lsn, struct surplus *out)
+/* Sets the size of a segment and the end of the surplus. False if pg_wal cannot be read. */
+static bool
+read_bounds(const struct postgres *pg,
+            uint64_t needed_lsn,
+            struct surplus *out,
+            uint64_t *oldest_lsn)
 {
     char oldest[PG_SEGMENT_NAME_MAX] = "";
     char unarchived[PG_SEGMENT_NAME_MAX] = "";
     char path[PG_PATH_MAX + 48];
     struct stat st;
 
-    out->free_bytes = surplus_free_bytes(pg);
-    if (out->free_bytes > needed_lsn || !find_oldest(pg, "pg_wal", is_segment, oldest) ||
+    if (!find_oldest(pg, "pg_wal", is_segment, oldest) ||
         !find_oldest(pg, "pg_wal/archive_status", is_unarchived_mark, unarchived)) {
         return false;
     }
@@ -113,13 +114,42 @@ surplus_find(const struct postgres *pg, uint64_t needed_lsn, struct surplus *out
         return false;
     }
     const uint64_t size = (uint64_t)st.st_size;
-    const uint64_t gain = out->free_bytes > GAIN_MIN ? out->free_bytes : GAIN_MIN;
     const uint64_t unarchived_lsn = unarchived[0] == '\0' ? UINT64_MAX : lsn_of(unarchived, size);
 
     out->segment_bytes = size;
-    out->blamed_lsn = lsn_of(oldest, size) + (gain / 2 / size + 1) * size;
     out->end_lsn = needed_lsn < unarchived_lsn ? needed_lsn : unarchived_lsn;
-    return lsn_of(oldest, size) + gain <= out->end_lsn && out->blamed_lsn <= out->end_lsn;
+    *oldest_lsn = lsn_of(oldest, size);
+    return true;
+}
+
+/* Only the holders of the oldest files are blamed. So a younger slot is safe while an absent member
+ * keeps older WAL, and while the checkpoint after a drop is under way. */
+bool
+surplus_find(const struct postgres *pg, uint64_t needed_lsn, struct surplus *out)
+{
+    uint64_t oldest_lsn;
+
+    out->free_bytes = surplus_free_bytes(pg);
+    if (out->free_bytes > needed_lsn || !read_bounds(pg, needed_lsn, out, &oldest_lsn)) {
+        return false;
+    }
+    const uint64_t size = out->segment_bytes;
+    const uint64_t gain = out->free_bytes > GAIN_MIN ? out->free_bytes : GAIN_MIN;
+
+    out->blamed_lsn = oldest_lsn + (gain / 2 / size + 1) * size;
+    return oldest_lsn + gain <= out->end_lsn && out->blamed_lsn <= out->end_lsn;
+}
+
+uint64_t
+surplus_bytes_before(const struct postgres *pg, uint64_t needed_lsn)
+{
+    struct surplus s;
+    uint64_t oldest_lsn;
+
+    if (!read_bounds(pg, needed_lsn, &s, &oldest_lsn) || s.end_lsn < oldest_lsn) {
+        return 0;
+    }
+    return (s.end_lsn - oldest_lsn) / s.segment_bytes * s.segment_bytes;
 }
 
 void

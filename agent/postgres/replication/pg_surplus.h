@@ -30,6 +30,9 @@ DIR *surplus_open_dir(const struct postgres *pg, const char *name);
  * of all slots would free less than is free now, or next to nothing. */
 bool surplus_find(const struct postgres *pg, uint64_t needed_lsn, struct surplus *out);
 
+/* The size of the segments before `needed_lsn` that do not wait for the archive. */
+uint64_t surplus_bytes_before(const struct postgres *pg, uint64_t needed_lsn);
+
 /* For a stopped server: removes the segments that end at or before `lsn`. */
 void surplus_remove(const struct postgres *pg, const struct surplus *surplus, uint64_t lsn);
 

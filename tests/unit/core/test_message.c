@@ -37,7 +37,7 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
 
 /* Where a message has grown since: the file of what is written today. */
 static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
-    [MESSAGE_STATUS] = "message_status_23",
+    [MESSAGE_STATUS] = "message_status_24",
     [MESSAGE_LEASE_REQUEST] = "message_lease_request_2",
 };
 
@@ -54,6 +54,7 @@ static const struct scrub_facts SCRUB = {.passed_s = 88,
                                          .done_bytes = 89,
                                          .total_bytes = 90,
                                          .orphan_bytes = 91,
+                                         .has_unchecked_orphans = true,
                                          .lacks_checksums = true,
                                          .has_read_cache = true,
                                          .awaits_checkpoint = true,
@@ -155,6 +156,7 @@ a_status(void)
                              .n_slots_uncopied = 87,
                              .damage = "invalid block 3 of base/5/16384",
                              .scrub = SCRUB,
+                             .room.needs_checkpoint = true,
                              .unarchived = {.lsn = 42, .timeline = 43},
                              .settings = {.version = 44,
                                           .is_read = true,
@@ -291,6 +293,7 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.pg.reset_lsn = 0;
             m.status.pg.n_warnings = m.status.pg.n_slots_uncopied = 0;
             m.status.pg.damage[0] = m.status.pg.filling_slots[0] = 0;
+            m.status.pg.room.needs_checkpoint = false;
             m.status.pg.scrub = (struct scrub_facts){0};
             m.status.scrub_turn = m.status.scrub_need = m.status.heal = 0;
             m.status.is_scrubbing = m.status.is_damage_accepted = false;
@@ -319,7 +322,7 @@ static void
 every_status_that_was_ever_written_is_read(void **state)
 {
     (void)state;
-    for (unsigned form = 2; form <= 22; form++) {
+    for (unsigned form = 2; form <= 23; form++) {
         struct message got;
         uint8_t bytes[MESSAGE_BYTES_MAX];
         char name[32];
