@@ -38,6 +38,9 @@ scrub_json(const struct picture *p, const struct status *st)
     if (facts->orphan_bytes != 0) {
         put_u64(o, "orphan_bytes", facts->orphan_bytes);
     }
+    if (facts->has_unchecked_orphans) {
+        put_bool(o, "has_unchecked_orphans", true);
+    }
     if (facts->has_read_cache) {
         put_bool(o, "has_read_cache", true);
     }

@@ -60,6 +60,7 @@ struct suspects {
     uint32_t database;
     struct pg_answer files; /* path and size */
     bool is_cleared[FILES_MAX];
+    bool has_removed;
 };
 
 /* A session in a user's database would hold up DROP DATABASE, so it ends with this one question. */
@@ -137,7 +138,10 @@ remove_file(struct pg_job *job, const char *below_pgdata)
 
 /* A checkpoint fails for a buffer whose file is gone, so `flush` comes before a removal. */
 static int
-visit(struct pg_job *job, struct suspects *s, pg_orphans_flush_fn flush, uint64_t *bytes)
+visit(struct pg_job *job,
+      struct suspects *s,
+      pg_orphans_flush_fn flush,
+      struct pg_orphans_sizes *sizes)
 {
     bool have_ended = false;
 
@@ -147,11 +151,15 @@ visit(struct pg_job *job, struct suspects *s, pg_orphans_flush_fn flush, uint64_
     }
     TRY(await_transactions(job, &have_ended));
     if (!have_ended) {
-        pg_log(job->pg,
-               LOG_LEVEL_INFO,
-               "orphans",
-               "%d files are not judged, because they may belong to an open transaction",
-               s->files.n_rows);
+        for (int i = 0; i < s->files.n_rows; i++) {
+            sizes->unchecked_bytes += number_at(&s->files, i, 1);
+        }
+        pg_log(
+            job->pg,
+            LOG_LEVEL_INFO,
+            "orphans",
+            "%d files are not checked or removed, because they may belong to an open transaction",
+            s->files.n_rows);
         return HA_OK;
     }
     if (flush != NULL) {
@@ -166,8 +174,9 @@ visit(struct pg_job *job, struct suspects *s, pg_orphans_flush_fn flush, uint64_
         }
         if (flush != NULL) {
             TRY(remove_file(job, path));
+            s->has_removed = true;
         } else {
-            *bytes += number_at(&s->files, i, 1);
+            sizes->found_bytes += number_at(&s->files, i, 1);
         }
         if (i < NAMED_MAX) {
             pg_log(job->pg,
@@ -182,12 +191,22 @@ visit(struct pg_job *job, struct suspects *s, pg_orphans_flush_fn flush, uint64_
     return HA_OK;
 }
 
+/* One visit handles at most FILES_MAX files, so a removal may need several. */
 int
-pg_orphans_visit(struct pg_job *job, uint32_t database, pg_orphans_flush_fn flush, uint64_t *bytes)
+pg_orphans_visit(struct pg_job *job,
+                 uint32_t database,
+                 pg_orphans_flush_fn flush,
+                 struct pg_orphans_sizes *sizes)
 {
-    struct suspects s = {.database = database};
-    const int rc = visit(job, &s, flush, bytes);
+    bool has_more = true;
+    int rc = HA_OK;
 
-    pg_answer_free(&s.files);
+    while (rc == HA_OK && has_more) {
+        struct suspects s = {.database = database};
+
+        rc = visit(job, &s, flush, sizes);
+        has_more = s.has_removed && s.files.n_rows == FILES_MAX;
+        pg_answer_free(&s.files);
+    }
     return rc;
 }

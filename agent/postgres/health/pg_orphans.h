@@ -14,11 +14,16 @@
 /* Returns when the server has written all that it had in its buffers at the call. */
 typedef int (*pg_orphans_flush_fn)(struct pg_job *job);
 
-/* Logs those of one database, or for 0 those of no database, and adds their size to `bytes`. With
+struct pg_orphans_sizes {
+    uint64_t found_bytes;
+    uint64_t unchecked_bytes; /* of the files that may belong to a transaction that is still open */
+};
+
+/* Logs those of one database, or for 0 those of no database, and adds their size to `sizes`. With
  * `flush` it removes them instead. */
 int pg_orphans_visit(struct pg_job *job,
                      uint32_t database,
                      pg_orphans_flush_fn flush,
-                     uint64_t *bytes) HA_MUST_CHECK;
+                     struct pg_orphans_sizes *sizes) HA_MUST_CHECK;
 
 #endif

@@ -51,7 +51,7 @@ struct progress {
     uint32_t database; /* that is being read, or was read last */
     struct pg_sweep sweep;
     uint64_t total_bytes;
-    uint64_t orphan_bytes;
+    struct pg_orphans_sizes orphans;
 };
 
 /* What a job takes along, and brings back. */
@@ -278,7 +278,7 @@ run_slice(struct pg_job *job)
     }
     if (e.at.sweep.database == 0 && e.finding.text[0] == '\0') {
         TRY(pg_orphans_visit(
-            job, e.at.database, e.removes_orphans ? flush_buffers : NULL, &e.at.orphan_bytes));
+            job, e.at.database, e.removes_orphans ? flush_buffers : NULL, &e.at.orphans));
     }
     return pg_job_on_loop(job, return_errand, &e);
 }
@@ -326,6 +326,18 @@ try_again(struct postgres *pg, const char *why)
     }
 }
 
+/* Files that could not be checked stay in the figure as far as the earlier figure covered them. */
+static void
+note_orphans(struct scrub_facts *f, const struct pg_orphans_sizes *now)
+{
+    const uint64_t rest =
+        f->orphan_bytes > now->found_bytes ? f->orphan_bytes - now->found_bytes : 0;
+
+    f->orphan_bytes =
+        now->found_bytes + (rest < now->unchecked_bytes ? rest : now->unchecked_bytes);
+    f->has_unchecked_orphans = now->unchecked_bytes != 0;
+}
+
 static void
 pass(struct postgres *pg)
 {
@@ -339,7 +351,7 @@ pass(struct postgres *pg)
            f->lacks_checksums ? "; without data checksums, changed bytes cannot be found" : "");
     f->passed_s = clock_wall_ms() / 1000;
     f->has_read_cache = pg->scrub->at.sweep.has_read_cache;
-    f->orphan_bytes = pg->scrub->errand.at.orphan_bytes;
+    note_orphans(f, &pg->scrub->errand.at.orphans);
     f->is_owed = f->is_unproven = false;
     end(pg, "");
     save(pg);
@@ -448,6 +460,7 @@ forget(struct pg_job *job, void *data)
     forget_progress(pg->scrub);
     if (f->passed_s != 0 || is_damaged) {
         f->passed_s = f->orphan_bytes = 0;
+        f->has_unchecked_orphans = false;
         f->is_unproven = f->is_unproven || is_damaged;
         save(pg);
     }

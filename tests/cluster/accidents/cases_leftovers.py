@@ -74,6 +74,10 @@ def files_of_no_table_are_named_and_removed_on_request(run):
     shutil.chown(no_database, "postgres")
     primary.sql(f"COPY ({rows(11)}) TO '{no_database}/1259'")
 
+    for number in range(4200):  # more than one visit handles
+        with open(f"{no_database}/{20000 + number}", "wb") as file:
+            file.write(b"x")
+
     found = orphan_mb(lab, "start", primary.name), orphan_mb(lab, "start", standby.name)
     check(found[0][0] >= 30 and 20 <= found[1][0] < 30, f"MB of no table: {found}")
     advice.wait_finding(lab, "orphaned_files")
@@ -81,11 +85,13 @@ def files_of_no_table_are_named_and_removed_on_request(run):
 
     with open_transaction(primary, f"CREATE TABLE coming AS {rows(2)}") as psql:
         primary.sql("INSERT INTO flushes DEFAULT VALUES")
-        lab.hactl("scrub", "remove-orphans", standby.name, check=True)
-        standby.wait_logged("may belong to an open transaction", seconds=120)
+        for node, had_mb, action, status in ((standby, found[1][0], "remove-orphans", 1),
+                                             (primary, found[0][0], "start", 0)):
+            done = lab.hactl("scrub", action, node.name, "--wait", "--json", seconds=400)
+            row, = json.loads(done.stdout)
+            check(done.returncode == status and row.get("has_unchecked_orphans")
+                  and row.get("orphan_bytes", 0) >> 20 == had_mb, f"{action}: {done}")
         psql.stdin.write("COMMIT;\n")
-    lab.hactl("scrub", "cancel", standby.name, check=True)
-    wait_for("the scrub to end", lambda: standby.metric("hawser_scrub_total_bytes") == 0)
     advice.follow(lab, "orphaned_files")
     check(not os.listdir(no_database), "the file of no database is left")
     for node in lab.nodes:

@@ -13,6 +13,9 @@
 
 #define LOOK_AGAIN_MS 500
 #define STATE_MAX 160
+#define OPEN_TRANSACTIONS_SQL                                                                      \
+    "SELECT pid::text, datname, xact_start FROM pg_stat_activity WHERE backend_xid IS NOT NULL "   \
+    "UNION ALL SELECT gid, database, prepared FROM pg_prepared_xacts"
 
 static bool
 is_busy(const json_t *m)
@@ -108,8 +111,41 @@ is_among(const json_t *m, const struct selection *members)
     return members == NULL;
 }
 
+static void
+print_notes(FILE *out, const json_t *row)
+{
+    const char *name = picture_text(row, "name");
+    const long long orphan_bytes = picture_int(row, "orphan_bytes");
+
+    if (orphan_bytes > 0) {
+        (void)fprintf(out,
+                      "%s has %lld MB of files that belong to no table; its log names them. To "
+                      "remove them, type: hactl scrub remove-orphans --wait\n",
+                      name,
+                      ((orphan_bytes - 1) >> 20) + 1);
+    }
+    if (picture_bool(row, "has_unchecked_orphans")) {
+        (void)fprintf(out,
+                      "The last scrub of %s did not check or remove some files, because they may "
+                      "belong to a transaction that was still open on the primary. Repeat the "
+                      "scrub when that transaction has ended. To list open transactions, run:\n"
+                      "  hactl query -c \"" OPEN_TRANSACTIONS_SQL "\"\n",
+                      name);
+    }
+    if (picture_bool(row, "has_read_cache")) {
+        (void)fprintf(out,
+                      "The file system of %s cannot be read past its cache, so a scrub misses "
+                      "damage on the disk under cached pages.\n",
+                      name);
+    }
+}
+
+/* After a removal of orphans, files that were left unchecked count as a failure. */
 static enum exit_status
-show(const struct context *c, const json_t *picture, const struct selection *members)
+show(const struct context *c,
+     const json_t *picture,
+     const struct selection *members,
+     bool is_removal)
 {
     const json_t *all = json_object_get(picture, "members");
     json_t *rows = json_array();
@@ -125,6 +161,7 @@ show(const struct context *c, const json_t *picture, const struct selection *mem
 
         if (strcmp(picture_text(m, "kind"), "database") == 0 && is_among(m, members)) {
             is_well &= describe(m, state);
+            is_well &= !is_removal || !picture_bool(m, "scrub.has_unchecked_orphans");
             lacks_checksums |= picture_bool(m, "scrub.lacks_checksums");
             add_row(&t, m, state);
             (void)json_array_append_new(rows, member_json(m));
@@ -142,22 +179,7 @@ show(const struct context *c, const json_t *picture, const struct selection *mem
                     c->out);
     }
     for (size_t i = 0; i < json_array_size(rows) && !c->options.is_json; i++) {
-        const long long orphan_bytes = picture_int(json_array_get(rows, i), "orphan_bytes");
-
-        if (orphan_bytes > 0) {
-            (void)fprintf(c->out,
-                          "%s has %lld MB of files that belong to no table; its log names them. To "
-                          "remove them, type: hactl scrub remove-orphans --wait\n",
-                          picture_text(json_array_get(rows, i), "name"),
-                          ((orphan_bytes - 1) >> 20) + 1);
-        }
-        if (picture_bool(json_array_get(rows, i), "has_read_cache")) {
-            (void)fprintf(
-                c->out,
-                "The file system of %s cannot be read past its cache, so a scrub misses damage "
-                "on the disk under cached pages.\n",
-                picture_text(json_array_get(rows, i), "name"));
-        }
+        print_notes(c->out, json_array_get(rows, i));
     }
     json_decref(rows);
     return is_well ? EXIT_YES : EXIT_NO;
@@ -186,7 +208,7 @@ is_any_busy(const struct context *c, const struct answers *answers, const struct
 
 /* A scrub may take days, so only a --timeout that was given ends the wait. */
 static enum exit_status
-wait_and_show(struct change *ch, const struct selection *members)
+wait_and_show(struct change *ch, const struct selection *members, bool is_removal)
 {
     const struct context *c = ch->context;
     struct polling polling = {.change = ch, .every_ms = LOOK_AGAIN_MS, .is_open_ended = true};
@@ -200,7 +222,7 @@ wait_and_show(struct change *ch, const struct selection *members)
         }
         if (!is_any_busy(c, &polling.answers, members)) {
             const enum exit_status status =
-                show(c, widest_picture(&polling.answers, best), members);
+                show(c, widest_picture(&polling.answers, best), members, is_removal);
 
             polling_end(&polling);
             return status;
@@ -216,6 +238,7 @@ ask_members(struct context *c, const char *path, bool is_start)
 {
     const struct agents all = c->agents;
     struct options *o = &c->options;
+    const bool is_removal = strcmp(o->words[0], "remove-orphans") == 0;
     struct selection members;
     struct change ch;
     char done[sizeof members.names + 80];
@@ -233,7 +256,7 @@ ask_members(struct context *c, const char *path, bool is_start)
     }
     c->agents = all;
     if (status == EXIT_YES && is_start && o->is_waiting) {
-        return wait_and_show(&ch, &members);
+        return wait_and_show(&ch, &members, is_removal);
     }
     (void)snprintf(done,
                    sizeof done,
@@ -269,7 +292,7 @@ verb_scrub(struct context *c)
     if (best == NULL) {
         return EXIT_UNREACHABLE;
     }
-    const enum exit_status status = show(c, widest_picture(&answers, best), NULL);
+    const enum exit_status status = show(c, widest_picture(&answers, best), NULL, false);
 
     answers_free(&answers);
     return status;
