@@ -71,8 +71,9 @@ export async function askSwitchover(address) {
     const { status } = feed;
     const [from, to] = [nameAt(status, status.leader), nameAt(status, address)];
     const content = { primary: address, anew: true };
-    const text = h("p", `${from} stops cleanly, and ${to} takes over with all of its WAL. ` +
-        "Writes stop for a moment, and connections to the old primary are closed.");
+    const text = h("p", `${from} shuts down cleanly, and ${to} becomes the primary after it has ` +
+        "received all changes. Writes stop for a moment, and connections to the old primary " +
+        "are closed.");
     const what = { verb: `Switch over to ${to}`, path: "declare", content,
         // Without that primary, the same request would be a failover, which nobody agreed to.
         isStillPossible: () => maySwitch() && feed.status.reign.reign === status.reign.reign };
@@ -87,13 +88,14 @@ export async function askSwitchover(address) {
 
 export function askPause() {
     ask("Pause failover and switchover?",
-        h("p", "Until you resume, no standby takes over, even if the primary is lost."),
+        h("p", "Until you resume, no standby is promoted, even if the primary fails."),
         { verb: "Pause", path: "pause", content: {}, isStillPossible: mayOperate });
 }
 
 export function askResume() {
     ask("Resume failover and switchover?",
-        h("p", "If the primary is lost, or another is declared, a standby may take over at once."),
+        h("p", "If the primary is down, or you have chosen another primary, Hawser may promote " +
+            "a standby immediately."),
         { verb: "Resume", path: "resume", content: {}, isStillPossible: mayOperate });
 }
 
@@ -110,7 +112,8 @@ export function listen(onDone) {
     onSubmit(question, async () => {
         const { verb, path, content, isStillPossible } = asked;
         if (!isStillPossible()) {
-            throw new Error("Nothing was sent: the cluster has changed, or is out of reach.");
+            throw new Error("The request was not sent, because the cluster has changed or is " +
+                "unreachable.");
         }
         const sentAt = Date.now();
         await session.request(path, content);

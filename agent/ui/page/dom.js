@@ -64,14 +64,16 @@ export function prose(text) {
 }
 
 // A sentence of the agent may begin with a node's name, which must keep its case.
-const OPENINGS = /^(a|after|an|the|there|no|none|not|ready|acknowledged|nobody|without|commits|writes|replication|waiting|asynchronous)[ :,]/;
+const OPENINGS = new RegExp("^(a|acknowledged|after|an|asynchronous|commits|every|if|members|no|" +
+    "nobody|none|not|only|ready|replication|synchronous|the|there|waiting|without|writes|your)" +
+    "[ :,]");
 
 export function capital(text) {
     return OPENINGS.test(text) ? text[0].toUpperCase() + text.slice(1) : text;
 }
 
 export function sentence(text) {
-    return `${capital(text)}.`;
+    return capital(text).replace(/\.?$/, ".");
 }
 
 export function count(n, noun) {

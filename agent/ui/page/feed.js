@@ -36,7 +36,8 @@ class Refusal extends Error {}
 
 async function refusalOf(answer) {
     const body = await answer.json().catch(() => null);
-    return new Refusal(`it answers ${answer.status}${body?.text ? `: ${body.text}` : ""}`);
+    return new Refusal(`it responds with HTTP status ${answer.status}` +
+        (body?.text ? `: ${body.text}` : ""));
 }
 
 async function* linesOf(answer) {
@@ -86,7 +87,7 @@ async function poll(onChange) {
         feed.isPolling = true;
     } catch (error) {
         feed.fault = error instanceof Refusal ? error.message
-            : error instanceof SyntaxError ? "its answer is not a status" : "it does not answer";
+            : error instanceof SyntaxError ? "its response is not valid" : "it does not respond";
     }
     onChange();
 }

@@ -43,8 +43,11 @@ const revisions = fetched(async () => (await session.request("document/history")
 function showVerdict([level, title, text, line], found = []) {
     document.body.dataset.level = level;
     document.title = `${title} \u00b7 Hawser`;
-    show("verdict", h("div", h("h1", line || title), h("p", line ? `${title}: ${text}` : text)));
-    show("notices", found.map((n) => h("li", { "data-level": n.level }, h("p.what", n.text),
+    const addsTitle = line && !line.startsWith(title);
+    show("verdict", h("div", h("h1", line || title),
+        h("p", addsTitle ? `${title}: ${text}` : text)));
+    show("notices", found.map((n) => h("li", { "data-level": n.level },
+        n.text && h("p.what", n.text),
         n.advice && h("p.note", n.advice), n.command && h("pre", h("code", n.command)),
         n.see && helpLink(n.see), n.origin && h("p.note", n.origin))));
 }
@@ -54,11 +57,11 @@ function showUnknown(why) {
     const others = (status?.members ?? []).filter((m) => m.address !== status.agent.address);
     showVerdict(["unknown", "Not known", why], [{
         level: "unknown",
-        text: status ? `What follows is from ${clock(feed.at)}, and may no longer be true`
+        text: status ? `The information below is from ${clock(feed.at)}, and may be outdated`
             : "No status has arrived yet",
         advice: [others.length > 0 &&
             ["Open the page of ", listOf(others.map((m) => pageOf(status, m)), "or"), ". "],
-        prose("`hactl status` asks all agents. This page keeps trying.")],
+        prose("To ask all agents, run `hactl status`. This page keeps trying to reconnect.")],
     }]);
     show("promises");
 }
@@ -70,7 +73,7 @@ function showHeader() {
     show("feed", isLive()
         ? h("span", { "data-level": "good" }, `${feed.isPolling ? "Polling" : "Live from"} ${node}`)
         : h("span", { "data-level": "bad" },
-            status ? `No news for ${duration(ageMs())}` : "Offline"));
+            status ? `No update for ${duration(ageMs())}` : "Offline"));
     if (!session.isPossible) {
         show("session", h("a", { href: location.href.replace(/^http:/, "https:") },
             "Sign in over HTTPS"));
@@ -89,7 +92,7 @@ function showFacts(status) {
     const newest = status.newest_event ?? Math.floor(Date.now() / EVENTS_POLL_MS);
     show("timeline", timeline(events(newest) ?? [], revisions(version) ?? [], showsAllEvents));
     show("panels", panels(status, entries(version)));
-    show("footer", `As ${status.agent.node} (${status.agent.address}) sees it \u00b7 ` +
+    show("footer", `Reported by ${status.agent.node} (${status.agent.address}) \u00b7 ` +
         `Hawser ${status.agent.version}`);
 }
 
@@ -105,8 +108,8 @@ function drawStatus(status) {
     }
     showFacts(status);
     if (!wasLive) {
-        showUnknown(`The agent of ${status.agent.node} sends no news` +
-            `${feed.fault ? `: ${feed.fault}` : ""}. The cluster may be well, or not.`);
+        showUnknown(`This page gets no updates from the Hawser agent on ${status.agent.node}` +
+            `${feed.fault ? `: ${feed.fault}` : ""}. The database itself may still be working.`);
         return;
     }
     const { level, title, text } = status.verdict;

@@ -38,7 +38,7 @@ function disk(d) {
 }
 
 function holder({ holder_kind: kind, holder: name }) {
-    return kind && h("p.note", `Held by ${HOLDERS[kind] ?? kind} `, name);
+    return kind && h("p.note", `Vacuum is blocked by ${HOLDERS[kind] ?? kind} `, name);
 }
 
 export function outlookRows({ disks, xmin, xids, multixacts }) {

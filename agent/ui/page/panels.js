@@ -25,42 +25,43 @@ function settings(status, entries) {
     const pending = status.members.filter((m) => m.is_fresh && m.settings?.pending_restart);
     return panel("settings", "Settings",
         h("dl.rows",
-            row("Failover", failover === "auto" ? "automatic" : "by hand"),
+            row("Failover", failover === "auto" ? "automatic" : "manual"),
             row("Synchronous commits",
                 sync === "off" ? sync : `${sync}, ${count(status.sync.wanted, "standby")}`),
             row("Lease", `${lease} ms`),
-            row("Largest lag for a failover", maxLag > 0 ? bytes(maxLag) : "no limit"),
+            row("Maximum lag for a failover", maxLag > 0 ? bytes(maxLag) : "no limit"),
             declaredRows(status, entries ?? []),
             pending.map((m) => row(`Restart pending on ${m.name}`,
                 h("code", m.settings.pending_restart)))),
         status.document_version > 0 && entries === null &&
-            h("p.note", "Sign in to see the declared settings of PostgreSQL."));
+            h("p.note", "Sign in to see the PostgreSQL settings that you have configured."));
 }
 
 function lastGood(result, never) {
     const when = result?.last_good?.slice(0, 19);
     return [when ? `${when}Z` : never, result?.is_good === false &&
-        h("p.note", `${result.is_skipped ? "No room for a drill" : "Failed"}: ${result.text}`)];
+        h("p.note", `${result.is_skipped ? "Not enough disk space" : "Failed"}: ${result.text}`)];
 }
 
 function backups({ backups: b }) {
     return b !== undefined && panel("backups", "Backups", h("dl.rows",
-        row("Last good backup", lastGood(b.backup, "none yet")),
+        row("Last successful backup", lastGood(b.backup, "none yet")),
         b.restorable_from && row("Restorable", `from ${b.restorable_from.slice(0, 19)}Z to ${
             b.restorable_until ? `about ${b.restorable_until.slice(0, 19)}Z` : "now"}`),
-        row("Last restored, in a drill", lastGood(b.drill, "never")),
+        row("Last successful test restore", lastGood(b.drill, "never")),
         b.verify && row("Last verified", lastGood(b.verify, "never")),
-        b.job.kind && row("Running", `${b.job.kind} on ${b.job.node ?? "no node yet"}`)));
+        b.job.kind && row("Running", b.job.kind === "drill" ? "test restore" : b.job.kind,
+            ` on ${b.job.node ?? "no node yet"}`)));
 }
 
 function gateways({ expected_gateways: expected, gateways: pgpools }) {
     const rows = expected.length > 0 ? expected.map((g) => row(`${g.kind} on ${g.host}`, g.why))
-        : pgpools.map((g) => row(`Pgpool-II ${g.address}`, g.why ?? "not known here"));
+        : pgpools.map((g) => row(`Pgpool-II ${g.address}`, g.why ?? "not known to this member"));
     return rows.length > 0 && panel("gateways", "Gateways", h("dl.rows", rows));
 }
 
 function outlook(status) {
-    return status.outlook && panel("outlook", `Disks and vacuum of ${status.agent.node}`,
+    return status.outlook && panel("outlook", `Disks and vacuum on ${status.agent.node}`,
         h("dl.rows", outlookRows(status.outlook)));
 }
 

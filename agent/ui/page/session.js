@@ -46,13 +46,13 @@ async function greet(signers) {
     const answer = await fetch(`hawser/ca?nonce=${nonce}&key=${signers.map((s) => s.id)}`,
         { signal: AbortSignal.timeout(GREETING_MS) }).catch(() => null);
     if (!answer?.ok) {
-        throw new Error("The agent does not answer. Nothing was sent.");
+        throw new Error("The Hawser agent does not respond, so the request was not sent.");
     }
     const said = await answer.json();
     const known = signers.find((s) => s.id === said.key);
     if (!known ||
         said.proof !== await mac(known.key, "greeting", nonce, said.to, said.time, said.ca)) {
-        throw new Error("This is neither the operator's nor the observer's secret.");
+        throw new Error("This is neither the operator secret nor the observer secret.");
     }
     return [said, known];
 }
@@ -81,7 +81,7 @@ export async function request(path, content) {
     }).catch(() => null);
     const said = await answer?.json().catch(() => null);
     if (!said || answer.status === 504) {
-        throw new Error("There was no answer in time. The request may still take effect.");
+        throw new Error("The request timed out, but it may still take effect.");
     }
     if (!answer.ok) {
         throw new Error(`Refused: ${said.text}.`);

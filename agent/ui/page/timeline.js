@@ -41,7 +41,8 @@ export function timeline(events, revisions, showsAll) {
     return [
         h("ol", shown.map((e) => h("li", { "data-level": e.level },
             h("time", clock(e.at)), h("div", h("p", e.text), e.detail && h("p.note", e.detail))))),
-        h("div.foot", h("p.note", prose("`hactl events` has those of all members.")),
+        h("div.foot",
+            h("p.note", prose("To see the events of all members, run `hactl events`.")),
             all.length > SHOWN_AT_FIRST && h("button", { "data-action": "events" },
                 showsAll ? "Show fewer" : `Show all ${all.length}`)),
     ];

@@ -18,8 +18,14 @@ function row(line, tag) {
     return h("tr", line.slice(1, -1).split(" | ").map((cell) => h(tag, inline(cell))));
 }
 
+// A heading that was renamed keeps its earlier anchors, in lines like this one before it.
+const ANCHOR = /^<a id="([\w-]+)"><\/a>$/;
+
 function block(text) {
     const lines = text.split("\n");
+    if (lines.every((line) => ANCHOR.test(line))) {
+        return lines.map((line) => h("a.anchor", { id: line.match(ANCHOR)[1] }));
+    }
     const [, level, title] = text.match(/^(#+) (.*)/) ?? [];
     if (title) {
         const id = title.toLowerCase().replace(/[^\w -]/g, "").replaceAll(" ", "-");

@@ -34,14 +34,21 @@ export function isUnwatched(member) {
     return member.is_watched === false;
 }
 
-export function levelOf(member) {
+// PostgreSQL reports "streaming" until its connection times out, even if its source has died.
+export function hasLostSource(status, member) {
+    const source = member.is_fresh && member.is_streaming && memberAt(status, member.upstream);
+    return Boolean(source) && !status.leader && !source.is_fresh && !isUnwatched(source);
+}
+
+export function levelOf(status, member) {
     if (isUnwatched(member)) {
         return "unknown";
     }
     if (!member.is_fresh || isSick(member) || ["crashed", "damaged"].includes(member.state)) {
         return "bad";
     }
-    return STATES_AT_REST.includes(member.state) ? "good" : "warn";
+    return STATES_AT_REST.includes(member.state) && !hasLostSource(status, member)
+        ? "good" : "warn";
 }
 
 function hasMajority(status) {
@@ -53,23 +60,27 @@ function secondOpinion(status) {
     const { absent } = status.advice;
     const governor = !status.governor.is_here && memberAt(status, status.raft.leader);
     if (!hasMajority(status)) {
-        return ["It may be cut off while the others go on: look at ",
+        return ["This machine may be cut off while the others still work. Check the page of ",
             listOf(absent.map((address) => pageOf(status, memberAt(status, address))), "and"),
-            prose(", or type `hactl status`. ")];
+            prose(", or run `hactl status`. ")];
     }
     return !status.leader && governor &&
         ["For details, open the page of ", pageOf(status, governor), ". "];
 }
 
-// The command gets a line of its own.
+function isHeadline({ verdict }, finding) {
+    return finding.id === verdict.finding && (verdict.level === "bad" || Boolean(verdict.line));
+}
+
+// The command gets a line of its own. The text is left out if the headline already shows it.
 function noticeOf(status, finding) {
     const { command, do: toDo = "", risk } = finding;
     const named = (text) => finding.is_quoting ? text : withNames(status, text);
     const lead = command ? toDo.replace(`\`${command}\``, "").replace(command, "") : toDo;
     return {
         level: finding.muted_until ? "unknown" : finding.severity === "warning" ? "warn" : "bad",
-        text: withoutRules(named(finding.text)),
-        advice: [finding.has_advice && [secondOpinion(status), `${named(risk)}. `],
+        text: isHeadline(status, finding) ? null : withoutRules(named(finding.text)),
+        advice: [finding.has_advice && [secondOpinion(status), `${sentence(named(risk))} `],
             lead && prose(lead)],
         origin: [`(${finding.severity}: ${finding.code}, since ${clock(finding.since_ms)}`,
             finding.last_known && `; as of ${clock(Date.parse(finding.last_known))}`,
@@ -94,6 +105,22 @@ export function notices(status) {
     return status.findings.filter(isShown).map((finding) => noticeOf(status, finding));
 }
 
+// The agent's sentence follows the label "Last test restore", which the tile does not have.
+function backupText({ verdict }) {
+    return verdict.backup.replace(/^none, because /, "").replace(/^none /, "no test restore ")
+        .replace(/^backups /, "Backups ");
+}
+
+// With notification channels, the agent's sentence is only the list of their names.
+function notificationText({ receivers = [], verdict }) {
+    if (receivers.length === 0) {
+        return verdict.told;
+    }
+    return receivers.every((receiver) => receiver.is_heartbeat)
+        ? "Only a heartbeat monitor is configured. See docs/guide/notifications.md"
+        : `Hawser sends notifications through ${verdict.told}`;
+}
+
 // What the verdict leaves open: [question, level, short answer, the agent's sentence].
 export function promises(status) {
     const { readiness, sync, verdict } = status;
@@ -102,15 +129,17 @@ export function promises(status) {
     const isHeld = sync.count > 0 && !sync.is_overridden;
     const isChosen = sync.mode === "off" && !sync.is_overridden;
     const failover = !readiness.is_ready ? ["warn", "Not ready"]
-        : readiness.needs_operator ? ["unknown", "It waits for you"] : ["good", "Ready"];
+        : readiness.needs_operator ? ["unknown", "Manual"] : ["good", "Ready"];
     return [
         (status.leader || status.verdict.level === "busy") &&
-        ["If the primary failed now", ...failover, sentence(withoutRules(readiness.text))],
+        ["Failover", ...failover, sentence(withoutRules(readiness.text))],
         hasMajority(status) && // a forced recovery is outside the guarantee
-        ["Acknowledged writes", isHeld ? "good" : isChosen ? "unknown" : "warn",
-            isHeld ? "Guaranteed" : "Not guaranteed", sentence(withNames(status, sync.guarantee))],
-        hasMajority(status) && noteOf("Proven backup", "no_backups", "Set up", "None",
-            verdict.backup),
-        hasMajority(status) && noteOf("Notifications", "nobody_is_told", "On", "Off", verdict.told),
+        ["Committed data", isHeld ? "good" : isChosen ? "unknown" : "warn",
+            isHeld ? "Protected" : "Not fully protected",
+            sentence(withNames(status, sync.guarantee))],
+        hasMajority(status) &&
+        noteOf("Backups", "no_backups", "Enabled", "Off", backupText(status)),
+        hasMajority(status) &&
+        noteOf("Notifications", "nobody_is_told", "On", "Off", notificationText(status)),
     ].filter(Boolean);
 }
