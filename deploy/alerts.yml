@@ -16,8 +16,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#writes-stop"
-          summary: "applications cannot write to {{ $labels.scope }}: {{ $labels.code }}"
-          description: "The first lines of hactl status say why, and what to type."
+          summary: "Applications cannot write to the cluster {{ $labels.scope }}: {{ $labels.code }}"
+          description: "Run hactl status. Its first lines show the cause and what to do."
 
       - alert: HawserFinding
         # Each finding that has no alert of its own, also those of later releases.
@@ -36,7 +36,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#another-message"
-          summary: "{{ $labels.scope }} has the finding {{ $labels.code }}: hactl status"
+          summary: "The cluster {{ $labels.scope }} reports the problem {{ $labels.code }}. Run hactl status for details."
 
       - alert: HawserBothSitesWrite
         expr: >-
@@ -45,8 +45,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#two-primaries"
-          summary: "{{ $labels.scope }} takes writes, and so does the other site"
-          description: "Run hactl demote-cluster at the site that clients are not to use (rule 787)."
+          summary: "The cluster {{ $labels.scope }} and the other site both accept writes"
+          description: "Their data is diverging. Run hactl demote-cluster at the site that applications should not use (rule 787)."
 
       - alert: HawserSiteFallsBehind
         expr: >-
@@ -57,8 +57,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#the-other-site-is-not-followed"
-          summary: "{{ $labels.scope }} does not follow the other site, or is far behind"
-          description: "hactl status says why. A loss of the other site would lose what it writes meanwhile."
+          summary: "The standby cluster {{ $labels.scope }} is not replicating from the other site, or is far behind"
+          description: "If the other site were lost, its latest commits would be lost too. Run hactl status to see the cause."
 
       - alert: HawserMemberUnheard
         expr: >-
@@ -68,7 +68,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-member-does-not-answer"
-          summary: "{{ $labels.instance }} does not hear of {{ $value }} members"
+          summary: "{{ $labels.instance }} cannot reach {{ $value }} of the other members"
 
       - alert: HawserReaderUnheard
         expr: >-
@@ -78,7 +78,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-member-does-not-answer"
-          summary: "{{ $value }} readers of {{ $labels.scope }} do not answer"
+          summary: "The cluster {{ $labels.scope }} cannot reach {{ $value }} of its read replicas"
 
       - alert: HawserStandbyDoesNotStream
         expr: >-
@@ -89,8 +89,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-standby-does-not-follow"
-          summary: "the standby {{ $labels.instance }} does not stream"
-          description: "hactl explain says what it is doing."
+          summary: "The standby {{ $labels.instance }} is not replicating from the primary"
+          description: "Its copy of the data is falling behind. Run hactl explain to see why."
 
       - alert: HawserStandbyLags
         expr: >-
@@ -102,7 +102,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-standby-does-not-follow"
-          summary: "the standby {{ $labels.instance }} is {{ if $labels.code }}far{{ else }}{{ $value | humanize1024 }}B{{ end }} behind"
+          summary: "The standby {{ $labels.instance }} is {{ if $labels.code }}far{{ else }}{{ $value | humanize1024 }}B{{ end }} behind the primary"
 
       - alert: HawserTagNotInForce
         expr: >-
@@ -112,8 +112,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-standby-does-not-follow"
-          summary: "the standby {{ $labels.instance }} does not use its upstream or its delay"
-          description: "hactl status says why."
+          summary: "The standby {{ $labels.instance }} is not using its configured upstream server or replay delay"
+          description: "Run hactl status to see why."
 
       - alert: HawserAgentSettingsRefused
         expr: >-
@@ -123,8 +123,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-setting-is-refused"
-          summary: "the agent of {{ $labels.instance }} leaves out a setting"
-          description: "hactl status says why."
+          summary: "The Hawser agent on {{ $labels.instance }} ignores an invalid setting"
+          description: "Run hactl status to see which setting to correct."
 
       - alert: HawserNothingGuaranteed
         expr: >-
@@ -134,8 +134,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#not-guaranteed"
-          summary: "commits of {{ $labels.instance }} do not wait for standbys as HA_SYNC says"
-          description: "Somebody changed synchronous_standby_names or synchronous_commit. hactl guarantee says which."
+          summary: "Commits on {{ $labels.instance }} do not wait for standbys, although HA_SYNC requires it"
+          description: "A failover could lose commits, because synchronous_standby_names or synchronous_commit was changed. Run hactl guarantee to see which."
 
       - alert: HawserCommitsWait
         expr: >-
@@ -145,8 +145,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#commits-wait"
-          summary: "commits of {{ or $labels.instance $labels.scope }} wait for standbys that do not stream"
-          description: "HA_SYNC wants them. Start the standbys that are away: hactl status."
+          summary: "Commits on {{ or $labels.instance $labels.scope }} hang, because too few standbys are replicating"
+          description: "Synchronous replication (HA_SYNC) needs those standbys. Run hactl status, and start the standbys that are down."
 
       - alert: HawserLeaseLapsed
         expr: >-
@@ -155,8 +155,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#writes-stop-for-moments-on-a-busy-machine"
-          summary: "the lease of {{ $labels.instance }} ran out: it refuses clients"
-          description: "Check the load and the network of that machine; on a starved one raise HA_LEASE_MS."
+          summary: "The primary {{ $labels.instance }} refuses clients, because it did not renew its lease with the other members in time"
+          description: "Check the load and the network of that machine. If it is often overloaded, raise HA_LEASE_MS."
 
       - alert: HawserSick
         expr: >-
@@ -166,8 +166,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#sick-stuck-or-writes-fail"
-          summary: "the server of {{ $labels.instance }} hangs or is unreachable, or its disk is full or failing"
-          description: "hactl status says which."
+          summary: "PostgreSQL on {{ $labels.instance }} hangs or is unreachable, or its disk is full or failing"
+          description: "Run hactl status to see the cause and what to do."
 
       - alert: HawserGatewayWrong
         expr: >-
@@ -178,8 +178,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-gateway-that-serves-nobody"
-          summary: "a Pgpool-II of {{ $labels.scope }} is not reached, or has a wrong view"
-          description: "hactl gateway says which."
+          summary: "A Pgpool-II gateway of {{ $labels.scope }} is unreachable, or has wrong information about the servers"
+          description: "Run hactl gateway to see which gateway is affected."
 
       - alert: HawserNoGateway
         # During an update Raft's leader may be an agent that does not tell.
@@ -191,8 +191,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-gateway-that-serves-nobody"
-          summary: "no gateway of {{ $labels.scope }} serves"
-          description: "hactl gateway says why."
+          summary: "No gateway of {{ $labels.scope }} can connect applications to the primary"
+          description: "Run hactl gateway to see why."
 
       - alert: HawserOneGateway
         expr: >-
@@ -203,8 +203,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-gateway-that-serves-nobody"
-          summary: "only one Pgpool-II of {{ $labels.scope }} serves"
-          description: "Its clients depend on its node. hactl gateway shows the others."
+          summary: "Only one Pgpool-II gateway of {{ $labels.scope }} is working"
+          description: "Its clients cannot connect if its machine fails. Run hactl gateway to check the other gateways."
 
       - alert: HawserGatewayFull
         expr: >-
@@ -214,8 +214,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#too-many-clients"
-          summary: "a Pgpool-II of {{ $labels.scope }} turns clients away"
-          description: "Make their pools smaller, or raise PGPOOL_NUM_INIT_CHILDREN and max_connections."
+          summary: "A Pgpool-II gateway of {{ $labels.scope }} is full and refuses new clients"
+          description: "Make the applications' connection pools smaller, or raise PGPOOL_NUM_INIT_CHILDREN and max_connections."
 
       - alert: HawserGatewayCanLoseWrites
         expr: >-
@@ -225,8 +225,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-gateway-can-lose-writes"
-          summary: "a Pgpool-II of {{ $labels.scope }} can lose writes"
-          description: "Update the gateway, or remove the setting that its log names."
+          summary: "A Pgpool-II gateway of {{ $labels.scope }} runs in a mode that can lose writes"
+          description: "Update the gateway, or remove the setting that its log reports as the cause."
 
       - alert: HawserDrift
         expr: >-
@@ -236,8 +236,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#the-deployment-differs-from-the-cluster"
-          summary: "{{ $labels.scope }} has differed from its declaration for an hour"
-          description: "The warnings of hactl status say what to do."
+          summary: "For an hour, the configuration in effect in {{ $labels.scope }} has differed from the one that you deployed"
+          description: "Run hactl status, and follow the advice in its warnings."
 
       - alert: HawserNotSynchronous
         expr: >-
@@ -247,8 +247,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#not-guaranteed"
-          summary: "commits of {{ $labels.instance }} are on no standby, though HA_SYNC is on"
-          description: "hactl guarantee says why."
+          summary: "New commits on {{ $labels.instance }} are not confirmed by any standby, although HA_SYNC is on"
+          description: "A failover could lose those commits. Run hactl guarantee to see why."
 
       - alert: HawserServerAmiss
         expr: >-
@@ -260,8 +260,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#another-message"
-          summary: "the server of {{ $labels.instance }} needs an operator: rule {{ $value }}"
-          description: "Data, disk, start or copy: hactl explain says which, docs/reference/rules.md what to do."
+          summary: "PostgreSQL on {{ $labels.instance }} has a problem that needs an administrator (rule {{ $value }})"
+          description: "There is a problem with its data or disk, or with starting or copying the database. Run hactl explain to see the cause. For advice, see docs/reference/rules.md."
 
       - alert: HawserArchiveHole
         expr: >-
@@ -270,8 +270,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#wal-archiving-fails-or-the-archive-has-a-hole"
-          summary: "the WAL archive of {{ $labels.instance }} has a hole"
-          description: "No recovery from an older backup gets past it. Take a new base backup (rule 690)."
+          summary: "Part of the WAL is missing from the archive of {{ $labels.instance }}"
+          description: "A restore from an earlier backup cannot continue past the missing part. Take a new base backup (rule 690)."
 
       - alert: HawserCertificateProblem
         expr: >-
@@ -281,8 +281,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-certificate-cannot-be-used-or-expires-soon"
-          summary: "a certificate of {{ $labels.instance }} cannot be used, or expires soon"
-          description: "hactl status names the file. Replace it before this agent starts again (rule 155)."
+          summary: "A TLS certificate on {{ $labels.instance }} is invalid or will expire soon"
+          description: "Run hactl status to see which file is affected. Replace it before that agent restarts (rule 155)."
 
       - alert: HawserAccessLinesRefused
         expr: >-
@@ -292,8 +292,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#the-status-warns-of-logins"
-          summary: "lines of pg_hba or pg_ident are not in force on {{ $labels.instance }}"
-          description: "hactl status names the line. Correct it (rule 620)."
+          summary: "Some access rules (pg_hba or pg_ident) were rejected and are not in effect on {{ $labels.instance }}"
+          description: "Run hactl status to see the invalid rule, and correct it (rule 620)."
 
       - alert: HawserNotAsDeclared
         expr: >-
@@ -303,8 +303,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-role-or-database-is-not-as-declared"
-          summary: "{{ $labels.instance }} cannot make a role or database as it is declared"
-          description: "hactl status says why (rule 621)."
+          summary: "{{ $labels.instance }} cannot apply your definition of a role or database"
+          description: "Run hactl status to see why (rule 621)."
 
       - alert: HawserAuditNotWritten
         expr: >-
@@ -314,8 +314,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#audit-not-written"
-          summary: "the audit of {{ $labels.instance }} is only in memory"
-          description: "hactl status names the file. Repair it before this agent restarts (rule 157)."
+          summary: "{{ $labels.instance }} cannot write its audit log, so new records exist only in memory"
+          description: "Run hactl status to see which file is affected. Repair it before that agent restarts (rule 157)."
 
       - alert: HawserRestartWaits
         expr: >-
@@ -325,8 +325,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-stop-restart-or-switchover-waits"
-          summary: "{{ $labels.instance }} still runs the programs or variables from before"
-          description: "hactl status says why the cluster cannot spare it for a restart."
+          summary: "{{ $labels.instance }} has not restarted yet, so an update or configuration change is not in effect"
+          description: "Hawser is delaying the restart, because the cluster still needs that member. Run hactl status to see why."
 
       - alert: HawserArchiverFails
         expr: >-
@@ -337,7 +337,7 @@ groups:
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#wal-archiving-fails-or-the-archive-has-a-hole"
           summary: "WAL archiving fails or hangs on {{ $labels.instance }}"
-          description: "PostgreSQL's log has the output of archive_command. Until it works, pg_wal grows (rule 640)."
+          description: "The directory pg_wal grows until archiving works again. See PostgreSQL's log for the output of archive_command (rule 640)."
 
       - alert: HawserBackupOverdue
         expr: >-
@@ -347,8 +347,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-backup-fails-or-is-overdue"
-          summary: "the last good backup of {{ $labels.scope }} is older than HA_BACKUP_MAX_AGE"
-          description: "Run hactl backup, and read what it says (rule 731)."
+          summary: "The last successful backup of {{ $labels.scope }} is older than HA_BACKUP_MAX_AGE"
+          description: "Run hactl backup to take a backup now, and read any error that it prints (rule 731)."
 
       - alert: HawserBackupFails
         expr: >-
@@ -359,8 +359,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-backup-fails-or-is-overdue"
-          summary: "the last {{ $labels.kind }} of {{ $labels.scope }} has failed"
-          description: "hactl status says why, and what to do (rules 730, 732, 733)."
+          summary: "The last backup job of the kind {{ $labels.kind }} has failed in {{ $labels.scope }}"
+          description: "Run hactl status to see the cause and what to do (rules 730, 732, 733)."
 
       - alert: HawserCommitsDiverged
         expr: >-
@@ -369,8 +369,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#commits-are-not-in-the-clusters-history"
-          summary: "{{ $labels.instance }} has commits that are not in the cluster's history"
-          description: "hactl diverged lists them, until you discard them (rule 740)."
+          summary: "{{ $labels.instance }} has commits that are missing from the current database after a failover"
+          description: "Run hactl diverged to list them. Copy back what you need, and then discard them to clear this alert (rule 740)."
 
       - alert: HawserCommitsNotSaved
         expr: >-
@@ -379,8 +379,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#commits-are-not-in-the-clusters-history"
-          summary: "{{ $labels.instance }} cannot save diverged commits, and does not rejoin"
-          description: "hactl diverged says why, and what to do (rule 741)."
+          summary: "{{ $labels.instance }} does not rejoin the cluster, because it cannot save the commits that a failover left behind"
+          description: "Run hactl diverged to see the cause and what to do (rule 741)."
 
       - alert: HawserSlotLost
         expr: >-
@@ -390,7 +390,7 @@ groups:
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-replication-slot-is-lost"
           summary: "{{ $labels.instance }} has lost a replication slot"
-          description: "Its consumer gets no changes. hactl status names the slot (rule 745 or 860)."
+          description: "The program that reads the slot no longer receives changes from that server. Run hactl status to see which slot (rule 745 or 860)."
 
       - alert: HawserCollationDiffers
         expr: >-
@@ -399,8 +399,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#collation-version-differs"
-          summary: "{{ $labels.instance }} sorts text with another library than its indexes"
-          description: "Indexes on text may give wrong answers there. hactl status says what to do (rules 765 and 766)."
+          summary: "{{ $labels.instance }} sorts text with a different collation library than the one that built its indexes"
+          description: "Indexes on text columns may return wrong results on that server. Run hactl status to see what to do (rules 765 and 766)."
 
       - alert: HawserInstallationIncomplete
         expr: >-
@@ -410,8 +410,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-member-lacks-something"
-          summary: "{{ $labels.instance }} cannot run the whole database"
-          description: "hactl status names what it lacks."
+          summary: "{{ $labels.instance }} lacks something that the database needs, such as the files of an extension"
+          description: "Queries that need it fail on that server. Run hactl status to see what is missing."
 
       - alert: HawserDataDamaged
         expr: >-
@@ -420,8 +420,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-member-has-damaged-data"
-          summary: "{{ $labels.instance }} has damaged data"
-          description: "hactl status names the place, and the command that repairs it (rule 880)."
+          summary: "{{ $labels.instance }} has corrupted data"
+          description: "Run hactl status to see where the corruption is and how to repair it (rule 880)."
 
       - alert: HawserScrubFailed
         expr: >-
@@ -430,8 +430,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-scrub-was-given-up"
-          summary: "{{ $labels.instance }} cannot check its data for damage"
-          description: "hactl scrub says why (rule 883)."
+          summary: "{{ $labels.instance }} could not finish its background check for corrupted data"
+          description: "Run hactl scrub to see why (rule 883)."
 
       - alert: HawserDiskFills
         expr: >-
@@ -441,7 +441,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-disk-fills"
-          summary: "a disk of {{ $labels.instance }} is nearly full, or will be: hactl status"
+          summary: "A disk of {{ $labels.instance }} is nearly full or is filling steadily. Run hactl status for details."
 
       - alert: HawserSlotKeepsWal
         expr: >-
@@ -451,7 +451,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-replication-slot-keeps-wal"
-          summary: "a replication slot keeps much WAL on {{ $labels.instance }}: hactl status"
+          summary: "A replication slot keeps a lot of WAL on {{ $labels.instance }}, which can fill the disk. Run hactl status for details."
 
       - alert: HawserWalUnarchived
         expr: >-
@@ -461,7 +461,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#wal-waits-for-the-archive"
-          summary: "WAL that is not archived gathers on {{ $labels.instance }}: hactl status"
+          summary: "WAL that has not been archived is accumulating on {{ $labels.instance }}. Run hactl status for details."
 
       - alert: HawserVacuumHeldBack
         expr: >-
@@ -471,7 +471,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#something-holds-back-vacuum"
-          summary: "something holds back vacuum on {{ $labels.instance }}: hactl status"
+          summary: "An old transaction or a replication slot blocks vacuum on {{ $labels.instance }}. Run hactl status for details."
 
       - alert: HawserWraparound
         expr: >-
@@ -481,7 +481,7 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#wraparound-comes-near"
-          summary: "{{ $labels.instance }} is on its way to wraparound: hactl status"
+          summary: "{{ $labels.instance }} is running out of transaction or multixact IDs, which would stop all writes. Run hactl status for details."
 
       - alert: HawserStateDiskLow
         expr: >-
@@ -491,8 +491,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#state-disk-low"
-          summary: "the disk of HA_STATE_DIR of {{ $labels.instance }} is nearly full"
-          description: "Free space there: when it is full, the agent ends, and its PostgreSQL with it (rule 152)."
+          summary: "The disk with the agent's state directory (HA_STATE_DIR) on {{ $labels.instance }} is nearly full"
+          description: "Free space on that disk. When it is full, the Hawser agent and its PostgreSQL server stop (rule 152)."
 
       - alert: HawserTwoClusters
         expr: >-
@@ -501,8 +501,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#two-clusters"
-          summary: "an agent of another cluster speaks to {{ $labels.instance }}"
-          description: "Clients may get the wrong data. hactl status says which nodes those are (rule 872)."
+          summary: "An agent of a different Hawser cluster is contacting {{ $labels.instance }}"
+          description: "Clients may connect to the wrong database. Run hactl status to see which machines belong to the other cluster (rule 872)."
 
       - alert: HawserFalseClaims
         expr: >-
@@ -512,8 +512,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#members-do-not-find-each-other"
-          summary: "somebody with the cluster's secret speaks to {{ $labels.instance }} under a false name"
-          description: "hactl status says who; docs/reference/rules.md what to do (rule 160)."
+          summary: "A host that knows the cluster's secret contacts {{ $labels.instance }} and falsely claims to be a member"
+          description: "Run hactl status to see its address. For advice, see rule 160 in docs/reference/rules.md."
 
       - alert: HawserMemberExpelled
         expr: >-
@@ -523,8 +523,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-member-has-not-joined-or-is-no-longer-declared"
-          summary: "a declared member is expelled"
-          description: "Rotate all secrets; then hactl readmit it, or take it off the lists."
+          summary: "A machine in the list of members was expelled and cannot rejoin"
+          description: "Replace all secrets. Then run hactl readmit for that machine, or remove it from the list of members."
 
       - alert: HawserNotReady
         expr: >-
@@ -535,8 +535,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#not-ready-for-a-failover"
-          summary: "{{ $labels.scope }} is not ready for a failover"
-          description: "The second line of hactl status says why."
+          summary: "The cluster {{ $labels.scope }} is not ready for a failover"
+          description: "Writes would stop if the primary failed now. Run hactl status: its second line shows why."
 
       - alert: HawserWaitsForOperator
         expr: >-
@@ -546,8 +546,8 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#another-message"
-          summary: "{{ $labels.instance }} waits for an operator"
-          description: "hactl explain says what to do."
+          summary: "{{ $labels.instance }} cannot continue until an administrator acts"
+          description: "Run hactl explain to see what to do."
 
       - alert: HawserSecretRefused
         expr: >-
@@ -556,7 +556,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-secret-is-refused-or-has-two-generations"
-          summary: "{{ $labels.instance }} refuses a secret's file, and would not start again with it"
+          summary: "The Hawser agent on {{ $labels.instance }} rejected a secret file, and would fail to restart with it"
 
       - alert: HawserSettingsProblem
         expr: >-
@@ -566,7 +566,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-setting-is-refused"
-          summary: "{{ $labels.instance }} runs with other settings than wanted, or unsafe ones: {{ with $labels.code }}{{ . }}{{ else }}rule {{ $value }}{{ end }}"
+          summary: "{{ $labels.instance }} is not using the PostgreSQL settings that you configured, or is using unsafe ones: {{ with $labels.code }}{{ . }}{{ else }}rule {{ $value }}{{ end }}"
 
       - alert: HawserRestartPending
         expr: >-
@@ -576,7 +576,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#pending-restart"
-          summary: "a setting of {{ $labels.instance }} has waited for a day: hactl restart --pending"
+          summary: "A changed setting on {{ $labels.instance }} has been waiting for a restart for a day. Run hactl restart --pending."
 
       - alert: HawserScheduleMissed
         expr: >-
@@ -585,7 +585,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-scheduled-action-was-missed"
-          summary: "a scheduled switchover or restart of {{ $labels.scope }} has not happened: hactl status says why"
+          summary: "A scheduled switchover or restart in {{ $labels.scope }} did not happen. Run hactl status to see why."
 
       - alert: HawserRotationUnfinished
         expr: >-
@@ -595,7 +595,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-secret-is-refused-or-has-two-generations"
-          summary: "{{ $labels.instance }} has accepted two generations of a secret for two hours"
+          summary: "A secret rotation is unfinished: {{ $labels.instance }} has accepted both the old and the new secret for two hours"
 
       - alert: HawserPaused
         expr: >-
@@ -605,7 +605,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#paused"
-          summary: "{{ $labels.scope }} has been paused for an hour: nobody takes over"
+          summary: "The cluster {{ $labels.scope }} has been paused for an hour, so no failover can happen. Run hactl resume to end the pause."
 
       - alert: HawserHookFails
         expr: >-
@@ -614,7 +614,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-hook-fails"
-          summary: "a hook or the webhook of {{ $labels.instance }} has failed: hactl status"
+          summary: "A hook script or the webhook has failed on {{ $labels.instance }}. Run hactl status for details."
 
   # No agent can find these: they compare agents, notice silence, or need a history.
   - name: hawser-from-outside
@@ -629,8 +629,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#there-is-no-primary"
-          summary: "no member{{ with $labels.scope }} of {{ . }}{{ end }} takes writes"
-          description: "Under HA_FAILOVER=declared another primary must be declared. hactl leader says why, and what to type."
+          summary: "No member{{ with $labels.scope }} of {{ . }}{{ end }} accepts writes"
+          description: "Run hactl leader to see the cause and what to do. With HA_FAILOVER=declared, you must choose a new primary yourself."
 
       - alert: HawserTwoPrimaries
         expr: sum by (scope) (patroni_primary) > 1
@@ -638,8 +638,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#two-primaries"
-          summary: "two members of {{ $labels.scope }} say that they are the primary"
-          description: "For the time of a scrape that is possible: their clocks are read at different moments. For longer it is not."
+          summary: "Two members of {{ $labels.scope }} report that they are the primary"
+          description: "This is harmless for a single scrape, because Prometheus reads the members at different moments. If it lasts, check whether two clusters have the same HA_SCOPE, or whether members that you declared dead in a forced recovery are still running."
 
       - alert: HawserAgentAway
         expr: up{job="hawser"} == 0
@@ -647,7 +647,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-member-does-not-answer"
-          summary: "the agent {{ $labels.instance }} does not answer"
+          summary: "The Hawser agent {{ $labels.instance }} does not respond to Prometheus"
 
       - alert: HawserSettingsBehind
         expr: hawser_document_version < on (scope) group_left max by (scope) (hawser_document_version)
@@ -655,58 +655,58 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#members-do-not-find-each-other"
-          summary: "{{ $labels.instance }} has an older version of the declared settings"
+          summary: "{{ $labels.instance }} has not received the latest version of the cluster's settings"
 
       - alert: HawserLeaseWasShort
         expr: hawser_lease_margin_seconds < hawser_lease_length_seconds / 4
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#writes-stop-for-moments-on-a-busy-machine"
-          summary: "the lease of {{ $labels.instance }} was renewed late, or not at all"
-          description: "Check the load and the network of that machine; on a starved one raise HA_LEASE_MS."
+          summary: "The primary {{ $labels.instance }} renewed its lease with the other members late, or not at all"
+          description: "Writes stop when the lease expires. Check the load and the network of that machine. If it is often overloaded, raise HA_LEASE_MS."
 
       - alert: HawserRaftUnsteady
         expr: max by (scope) (increase(hawser_raft_elections_total[15m])) > 10
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#members-do-not-find-each-other"
-          summary: "the agents of {{ $labels.scope }} keep electing leaders"
-          description: "Check the network between them, and the disks of HA_STATE_DIR."
+          summary: "The Hawser agents of {{ $labels.scope }} keep electing new Raft leaders"
+          description: "Check the network between the machines, and the disks that hold HA_STATE_DIR."
 
       - alert: HawserHoldForced
         expr: increase(hawser_holds_forced_total[10m]) > 0
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-stop-restart-or-switchover-waits"
-          summary: "{{ $labels.instance }} stopped its primary while a gateway was busy or silent"
+          summary: "{{ $labels.instance }} stopped its primary before a gateway had paused its clients, so some clients may have received errors"
 
       - alert: HawserWorkPutOff
         expr: increase(hawser_holds_called_off_total[1h]) > 3
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-stop-restart-or-switchover-waits"
-          summary: "long transactions keep putting off a switchover or restart of {{ $labels.instance }}"
+          summary: "A switchover or restart of {{ $labels.instance }} was postponed repeatedly because of long transactions"
 
       - alert: HawserHttpCrowded
         expr: rate(hawser_http_refused_total[5m]) > 10
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#http-clients-are-refused"
-          summary: "{{ $labels.instance }} refuses or delays many HTTP clients: {{ $labels.reason }}"
+          summary: "The Hawser agent {{ $labels.instance }} refuses or delays many HTTP clients: {{ $labels.reason }}"
 
       - alert: HawserWalLeftBehind
         expr: max by (scope) (hawser_last_mile_left_bytes > 0 and changes(hawser_reign[1h]) > 0)
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#the-last-failover-left-wal-behind"
-          summary: "a failover of {{ $labels.scope }} has lost WAL of the old primary: hactl history"
+          summary: "A failover in {{ $labels.scope }} left recent changes (WAL) behind on the old primary. Run hactl history for details."
 
       - alert: HawserLogLost
         expr: increase(hawser_log_lost_total[10m]) > 0
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#log-lines-are-lost"
-          summary: "{{ $labels.instance }} loses lines of its log: its reader is slow"
+          summary: "{{ $labels.instance }} is dropping log lines, because the program that collects its log is too slow"
 
       - alert: HawserUpgradeUnfinished
         expr: max by (scope) (hawser_upgrade_unfinished) == 1
@@ -714,4 +714,4 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#an-upgrade-is-not-finished"
-          summary: "{{ $labels.scope }} still keeps the data from before its major upgrade: hactl upgrade"
+          summary: "The cluster {{ $labels.scope }} still keeps the data from before its major PostgreSQL upgrade. Run hactl upgrade to see the next step."
