@@ -63,10 +63,11 @@ cause_of(const json_t *findings, const json_t *finding, const char *const *codes
 
 /* A cause that is kept from an earlier round has got its additions then. */
 static void
-append(json_t *cause, const char *key, const char *more)
+append(json_t *cause, const char *key, const char *joint, const char *more)
 {
     if (more != NULL && !has(cause, "last_known")) {
-        (void)json_object_set_new(cause, key, json_sprintf("%s; %s", get_text(cause, key), more));
+        (void)json_object_set_new(
+            cause, key, json_sprintf("%s%s%s", get_text(cause, key), joint, more));
     }
 }
 
@@ -81,9 +82,11 @@ causes_mark(json_t *findings)
         (void)json_object_del(finding, cause == NULL ? "cause" : "uncovered_ms");
         if (cause != NULL) {
             put_text(finding, "cause", get_text(cause, "id"));
-            append(
-                cause, "risk", kind->adds_risk && !has(finding, "is_lossless") ? kind->risk : NULL);
-            append(cause, "text", kind->adds_text ? get_text(finding, "text") : NULL);
+            append(cause,
+                   "risk",
+                   ". Also at risk: ",
+                   kind->adds_risk && !has(finding, "is_lossless") ? kind->risk : NULL);
+            append(cause, "text", "; ", kind->adds_text ? get_text(finding, "text") : NULL);
         }
     }
 }

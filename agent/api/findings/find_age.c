@@ -27,9 +27,10 @@ note_end_of_life(const struct finder *f, int major, time_t now)
 
         finding_advise(
             finding,
-            "Upgrade to a newer major version. Give all members an image or packages with both "
-            "versions, then type `hactl upgrade MAJOR --check`, and the same without --check, "
-            "which stops writes for a while. On a Swarm, use `deploy/hawser upgrade`.",
+            "This version no longer receives fixes, so upgrade to a newer major version. On a "
+            "Swarm, use `deploy/hawser upgrade`. Otherwise, give all members an image or packages "
+            "with both versions, and run `hactl upgrade MAJOR --check`. Then run the same command "
+            "without --check, which stops writes for a while.",
             NULL);
         finding_set_item(finding, "major");
     }
@@ -53,8 +54,9 @@ note_old_build(const struct finder *f, int version, time_t built, time_t now)
                                   day);
 
     finding_advise(finding,
-                   "On a Swarm, type `deploy/hawser update` in new release files. On plain "
-                   "machines, upgrade the packages, and restart one agent after the other.",
+                   "It probably lacks recent security fixes. On a Swarm, get the files of a newer "
+                   "Hawser release, and run `deploy/hawser update` from them. Without Swarm, "
+                   "upgrade the packages, and restart the agents one at a time.",
                    NULL);
     finding_set_item(finding, day);
 }

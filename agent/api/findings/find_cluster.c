@@ -82,9 +82,11 @@ find_rejected_clients(const struct finder *f)
 
     if (m != NULL && m->status.pg.rejects_clients) {
         finding_advise(
-            finding_add(f, m->address, "%s: the primary rejects all clients", m->name),
-            "It has yet to accept its access rules (pg_hba). Correct the rule that the line "
-            "`Access` of `hactl status` names, in your HA_HBA_FILE or with `hactl hba`.",
+            finding_add(
+                f, m->address, "%s is the primary, but it rejects all client connections", m->name),
+            "Hawser has not been able to apply the access rules (pg_hba) on this server yet. Run "
+            "`hactl status`: the line that begins with `Access` shows the invalid rule. Correct "
+            "that rule in your HA_HBA_FILE or with `hactl hba`.",
             NULL);
     }
 }
@@ -128,24 +130,28 @@ find_failover(const struct finder *f)
     if (before == NULL) {
         return;
     }
-    json_t *finding =
-        finding_add(f,
-                    row->holder_address,
-                    "Failover: %s took over from %s%s",
-                    name_at(p, row->holder_address),
-                    name_at(p, before->holder_address),
-                    reign_left_bytes(row) > 0 ? ", and some WAL was left behind" : "");
+    json_t *finding = finding_add(
+        f,
+        row->holder_address,
+        "Failover: %s has replaced %s as the primary%s",
+        name_at(p, row->holder_address),
+        name_at(p, before->holder_address),
+        reign_left_bytes(row) > 0 ? ", but did not receive all of its latest changes (WAL)" : "");
 
     if (row->consent == CONSENT_NONE && s->sync_count > 0 && reign_left_bytes(row) == 0) {
-        put_text(finding, "risk", "At risk: no commit that waited for a standby");
+        put_text(
+            finding,
+            "risk",
+            "At risk: nothing. Every commit that waited for a synchronous standby was preserved");
         put_bool(finding, "is_lossless", true);
     }
     finding_blame(finding, before->holder_address);
-    finding_advise(finding,
-                   "Nothing is urgent if `hactl status` lists the former primary as a standby "
-                   "again. On its machine, `uptime` shows a reboot, and `dmesg` a lack of memory "
-                   "or a bad disk. To see what happened when:",
-                   "hactl events");
+    finding_advise(
+        finding,
+        "No urgent action is needed if `hactl status` shows the old primary as a standby again. To "
+        "find out why it failed, run `uptime` on its machine to check for a reboot, and `dmesg` to "
+        "check for memory or disk errors. To see the sequence of events, run:",
+        "hactl events");
     (void)snprintf(item, sizeof item, "%llu", (unsigned long long)row->reign);
     finding_set_item(finding, item);
 }
@@ -165,19 +171,21 @@ find_lost_members(const struct finder *f)
         const bool is_replaced =
             failed != NULL && !was_back && strcmp(failed->holder_address, m->address) == 0;
         const char *words = api_last_words(f->picture, m->address);
-        json_t *finding = finding_add(f,
-                                      m->address,
-                                      "%s does not answer%s%s%s%s",
-                                      m->name,
-                                      is_replaced ? ", so the primary has moved to " : "",
-                                      is_replaced ? head->name : "",
-                                      words[0] != 0 ? "; its agent has ended: " : "",
-                                      words);
+        json_t *finding =
+            finding_add(f,
+                        m->address,
+                        "%s is unreachable%s%s%s%s",
+                        m->name,
+                        is_replaced ? ", so the primary has moved to " : "",
+                        is_replaced ? head->name : "",
+                        words[0] != 0 ? "; its Hawser agent exited with this error: " : "",
+                        words);
 
         finding_advise(finding,
-                       "Check that machine: switch it on, or repair its network; it then rejoins "
-                       "by itself. If it is up, read its agent's log: `deploy/hawser logs` for a "
-                       "stack, `docker compose logs`, or on Debian `journalctl -u hawser-agent`.",
+                       "Check that the machine is running and connected to the network. It rejoins "
+                       "the cluster automatically when it is back. If the machine is running, read "
+                       "the log of its Hawser agent: run `deploy/hawser logs` on a Swarm, `docker "
+                       "compose logs` with Compose, or `journalctl -u hawser-agent` on Debian.",
                        NULL);
         if (m->is_known && (m->status.is_stopping || m->status.is_leaving)) {
             finding_set_planned(finding, REBOOT_S);
@@ -215,11 +223,11 @@ find_not_ready(const struct finder *f)
         can_ever_fail_over(f->picture->core)) {
         json_t *finding = finding_add(f, NULL, "NOT READY for a failover: %s", f->readiness->text);
 
-        finding_advise(
-            finding,
-            "Keep the primary's machine running. Start any member that does not answer, and follow "
-            "the other advice of `hactl status`. This says what each member waits for:",
-            "hactl explain");
+        finding_advise(finding,
+                       "Keep the primary's machine running, because writes would stop without it. "
+                       "Start any member that is unreachable, and fix the other problems that "
+                       "`hactl status` shows. To see what each member is waiting for, run:",
+                       "hactl explain");
         finding_blame(finding, find_missing_voter(f->picture, false));
     }
 }
@@ -229,8 +237,8 @@ find_too_few_members(const struct finder *f)
 {
     if (head_of(f->picture) != NULL && !can_ever_fail_over(f->picture->core)) {
         finding_advise(finding_add(f, NULL, "NOT READY for a failover: %s", f->readiness->text),
-                       "Add members until `hactl members` lists three. On a Swarm, put the address "
-                       "into REPLICAS_IP in hawser.env, and deploy.",
+                       "Add machines until `hactl members` lists three members. On a Swarm, add "
+                       "each new address to REPLICAS_IP in hawser.env, and deploy again.",
                        NULL);
     }
 }
@@ -239,10 +247,12 @@ void
 find_pause(const struct finder *f)
 {
     if (f->picture->core->state.is_paused) {
-        finding_advise(
-            finding_add(f, NULL, "Paused: no failover or switchover; hactl resume ends it"),
-            NULL,
-            "hactl resume");
+        finding_advise(finding_add(f,
+                                   NULL,
+                                   "Paused: Hawser performs no failover or switchover, even if the "
+                                   "primary fails. To end the pause, run: hactl resume"),
+                       NULL,
+                       "hactl resume");
     }
 }
 
@@ -250,12 +260,17 @@ void
 find_no_election(const struct finder *f)
 {
     if (head_of(f->picture) != NULL && f->picture->core->raft.leader == 0) {
-        json_t *finding = finding_add(f, NULL, "No agent can choose another primary now");
+        json_t *finding =
+            finding_add(f,
+                        NULL,
+                        "The Hawser agents have not elected a leader among themselves, so they "
+                        "cannot promote a standby if the primary fails");
 
-        finding_advise(finding,
-                       "Start the members that do not answer in `hactl members`. If all run, open "
-                       "TCP port 7420 (HA_PEER_PORT) between their machines.",
-                       NULL);
+        finding_advise(
+            finding,
+            "Run `hactl members`, and start any member that is unreachable. If all members are "
+            "running, open TCP port 7420 (HA_PEER_PORT) between their machines.",
+            NULL);
         finding_blame(finding, find_missing_voter(f->picture, false));
     }
 }
@@ -281,17 +296,18 @@ find_idle_standbys(const struct finder *f)
         const char *failure = st->rule == RULE_COPYING ? api_last_failure(f->picture, m) : "";
         json_t *finding = finding_add(f,
                                       m->address,
-                                      "%s does not stream: %s (rule %u)%s%s",
+                                      "%s is not replicating from the primary: %s (rule %u)%s%s",
                                       m->name,
                                       st->why,
                                       st->rule,
-                                      failure[0] != 0 ? "; the last try failed: " : "",
+                                      failure[0] != 0 ? "; the last attempt failed: " : "",
                                       failure);
 
         finding_advise(finding,
-                       failure[0] != 0 ? "Repair what that error names; `hactl log --postgres` has "
-                                         "all of it. The copy is tried again by itself."
-                                       : rule_to_do(st->rule),
+                       failure[0] != 0
+                           ? "Fix the cause of that error. To see the complete error, run `hactl "
+                             "log --postgres`. Hawser tries to copy the data again automatically."
+                           : rule_to_do(st->rule),
                        NULL);
         put_int(finding, "rule", st->rule);
         if (st->pg.clone_total_bytes != 0 && failure[0] == 0) {
@@ -312,12 +328,13 @@ find_lagging_standbys(const struct finder *f)
             !find_has_rule_of(f, m)) {
             finding_advise(finding_add(f,
                                        m->address,
-                                       "%s has %llu MB to replay, more than HA_MAX_LAG",
+                                       "The standby %s is lagging: it has %llu MB of changes (WAL) "
+                                       "left to apply, which is more than the limit HA_MAX_LAG",
                                        m->name,
                                        (unsigned long long)(m->replay_lag >> 20)),
-                           "Nothing if the lag shrinks in `hactl status --watch`. Otherwise pause "
-                           "large imports, and stop other heavy work on that machine (`top`), or "
-                           "give it a faster disk.",
+                           "Watch the lag with `hactl status --watch`. If it shrinks, no action is "
+                           "needed. Otherwise, pause large imports, stop other heavy work on that "
+                           "machine (check with `top`), or give it a faster disk.",
                            NULL);
         }
     }
@@ -333,11 +350,14 @@ find_unshared_outlooks(const struct finder *f)
     {
         if (m->is_fresh && !m->is_self && m->status.pg.n_warnings > 0 &&
             (board == NULL || json_object_get(board->reports, m->address) == NULL)) {
-            finding_advise(
-                finding_add(f, m->address, "%s warns about its disks or its vacuum", m->name),
-                "Type `hactl status`, which asks that member too, and follow the advice there. Its "
-                "own page has the warning as well.",
-                NULL);
+            finding_advise(finding_add(f,
+                                       m->address,
+                                       "%s has a warning about disk space or vacuum, but has not "
+                                       "sent the details to this member",
+                                       m->name),
+                           "To see the warning and what to do about it, run `hactl status`, or "
+                           "open the status page of that member.",
+                           NULL);
         }
     }
 }
@@ -356,13 +376,14 @@ find_unprotected_commits(const struct finder *f)
     if (phase == SYNC_PHASE_ALONE && sync_is_suspended(s)) {
         finding_advise(finding_add(f,
                                    m->address,
-                                   "HA_SYNC=%s is suspended since %s: new commits "
-                                   "are only on %s",
+                                   "Synchronous replication (HA_SYNC=%s) is suspended after %s, so "
+                                   "new commits may exist only on %s",
                                    sync_mode_text(s->declaration.sync),
                                    sync_suspended_by(s),
                                    m->name),
-                       "Wait: the mode returns by itself when a standby has caught up. If none is "
-                       "being copied, start another member, or add one.",
+                       "Synchronous replication resumes automatically when a standby has caught "
+                       "up. If no standby is copying the data, start another member or add one. To "
+                       "check the progress, run:",
                        "hactl status");
     } else if (rule != RULE_NONE) {
         json_t *finding = finding_add(f, m->address, "%s: %s", m->name, rule_text(rule));
@@ -371,12 +392,14 @@ find_unprotected_commits(const struct finder *f)
         finding_blame(finding,
                       phase == SYNC_PHASE_ALONE ? find_missing_voter(f->picture, true) : NULL);
     } else if (phase == SYNC_PHASE_LESS) {
-        json_t *finding = finding_add(
-            f, m->address, "Commits wait for fewer standbys than HA_SYNC_COUNT asks for");
+        json_t *finding = finding_add(f,
+                                      m->address,
+                                      "Commits are confirmed by fewer standbys than you configured "
+                                      "with HA_SYNC_COUNT, so new data has fewer copies");
 
         finding_advise(finding,
-                       "Bring a standby back: start any machine that does not answer in `hactl "
-                       "status`, or follow the advice there.",
+                       "Run `hactl status`. Start any standby that is unreachable, or follow the "
+                       "advice shown for it.",
                        NULL);
         finding_blame(finding, find_missing_voter(f->picture, true));
     }
@@ -389,10 +412,13 @@ find_no_backups(const struct finder *f)
 
     backup_record_read(f->picture->view->document, &record);
     if (record.repository == 0 && f->picture->core->state.cluster_id != 0) {
-        finding_advise(finding_add(f, NULL, "No backups: standbys do not replace them"),
-                       "Set HA_BACKUP in hawser.env (or compose.yml) to a directory that all "
-                       "machines share, to sftp://USER@HOST/PATH or to s3://BUCKET/PATH, and "
-                       "deploy; unless another tool makes the backups.",
+        finding_advise(finding_add(f,
+                                   NULL,
+                                   "No backups are configured. Standbys do not protect you from "
+                                   "mistakes such as a wrong DELETE or DROP TABLE"),
+                       "If another tool takes your backups, ignore this note. Otherwise, set "
+                       "HA_BACKUP in hawser.env (or compose.yml) to a directory that all machines "
+                       "share, to sftp://USER@HOST/PATH or to s3://BUCKET/PATH. Then deploy again.",
                        NULL);
     }
 }
@@ -421,19 +447,19 @@ find_unproven_backups(const struct finder *f)
     const struct backup_result *drill = &record.results[TOPIC_DRILL];
 
     if (drill->is_skipped != 0) {
-        json_t *finding =
-            finding_add(f,
-                        NULL,
-                        "The backups are not proven, because a drill lacks room%s%s: %s",
-                        drill->node[0] == '\0' ? "" : " on ",
-                        drill->node,
-                        drill->text);
+        json_t *finding = finding_add(f,
+                                      NULL,
+                                      "The backups are not fully tested, because there is not "
+                                      "enough disk space for a test restore%s%s: %s",
+                                      drill->node[0] == '\0' ? "" : " on ",
+                                      drill->node,
+                                      drill->text);
 
         finding_set_label(finding);
         finding_advise(finding,
-                       "A drill is a trial restore. Enlarge that disk, or set HA_BACKUP_DRILL_DIR "
-                       "to a directory with room, and type `hactl backups drill`; or add --node "
-                       "with a member that has room.",
+                       "Enlarge that disk, or set HA_BACKUP_DRILL_DIR to a directory with more "
+                       "free space. Then repeat the test restore with `hactl backups drill`. To "
+                       "run it on a member with more disk space instead, add `--node NODE`.",
                        NULL);
     }
 }
@@ -450,10 +476,12 @@ find_dropped_wal(const struct finder *f)
         finding_advise(finding_warn(f,
                                     f->picture->leader->address,
                                     RULE_NONE,
-                                    "WAL was given up, so nothing after %s can be restored",
+                                    "changes (WAL) were discarded before they reached the backup "
+                                    "storage, so you cannot restore to any time after %s",
                                     until),
-                       "Repair the backup storage that HA_BACKUP names: switch it on, mount it, or "
-                       "make room on it. A backup then begins by itself; `hactl backups` shows it.",
+                       "Repair the backup storage (HA_BACKUP): start it, mount it, or free space "
+                       "on it. Hawser then takes a new backup automatically. To check on that "
+                       "backup, run `hactl backups`.",
                        NULL);
     }
 }
@@ -466,13 +494,15 @@ find_pending_restarts(const struct finder *f)
         const char *names = m->status.pg.settings.pending;
 
         if (m->is_fresh && names[0] != 0) {
-            finding_advise(finding_add(f,
-                                       m->address,
-                                       "Pending restart: %s: %s (hactl restart --pending)",
-                                       m->name,
-                                       names),
-                           NULL,
-                           "hactl restart --pending");
+            finding_advise(
+                finding_add(f,
+                            m->address,
+                            "Pending restart: PostgreSQL on %s must restart to apply changed "
+                            "settings: %s. Run: hactl restart --pending",
+                            m->name,
+                            names),
+                NULL,
+                "hactl restart --pending");
         }
     }
 }
@@ -491,8 +521,13 @@ find_missed_schedules(const struct finder *f)
         }
         schedule_describe(f->picture, &s, text);
         (void)snprintf(command, sizeof command, "hactl flush %s", schedule_action_name(s.action));
-        json_t *finding = finding_add(
-            f, NULL, "Missed: %s: %s. Schedule it again, or type: %s", text, s.why, command);
+        json_t *finding = finding_add(f,
+                                      NULL,
+                                      "Missed: the scheduled %s did not happen: %s. Schedule it "
+                                      "again, or clear this warning with: %s",
+                                      text,
+                                      s.why,
+                                      command);
 
         finding_advise(finding, NULL, command);
         finding_set_item(finding, text);
@@ -510,10 +545,14 @@ find_nobody_told(const struct finder *f)
     }
     if (!is_anybody_told && f->picture->core->state.cluster_id != 0) {
         finding_advise(
-            finding_add(f, NULL, "Nobody is told of findings"),
-            "Put a URL such as https://ntfy.sh/SECRET-TOPIC into a file that HA_NOTIFY_FILE names; "
-            "on a Swarm, into a Docker secret that NOTIFY_SECRET in hawser.env names. Deploy, and "
-            "type `hactl notify test`. Skip this if Prometheus tells you.",
+            finding_add(f,
+                        NULL,
+                        "Notifications are not configured, so Hawser cannot alert you when a "
+                        "problem occurs"),
+            "If Prometheus already alerts you, ignore this note. Otherwise, write a URL such as "
+            "https://ntfy.sh/SECRET-TOPIC into a file, and set HA_NOTIFY_FILE to its path. On a "
+            "Swarm, store the URL in a Docker secret instead, and set NOTIFY_SECRET in hawser.env "
+            "to the name of that secret. Then deploy again, and run `hactl notify test`.",
             NULL);
     }
     json_decref(told);

@@ -13,7 +13,7 @@
 #include "store/state/listing.h"
 #include "store/state/voters.h"
 
-#define WORDS_MAX 200
+#define WORDS_MAX 400
 
 /*
  * True for an environment that says what is in force, but for who the primary is. A deploy job or
@@ -48,18 +48,20 @@ warn_of_environment(const struct finder *f, const struct picture_member *m)
         (void)finding_warn(f,
                            m->address,
                            RULE_READERS_NEED_LEVEL,
-                           "its READER_IPS are not declared: they need level 4 (rule 795)");
+                           "its READER_IPS setting is not in effect yet, because read replicas "
+                           "need protocol version 4 (rule 795)");
     } else if (m->status.declared != listing_digest(s, &deployed) &&
                !names_another_primary(s, &deployed, m->status.declared)) {
         json_t *finding =
             finding_warn(f,
                          m->address,
                          RULE_NONE,
-                         "its environment (HA_*, members) differs from the declaration");
+                         "this member was started with settings (HA_* variables or member lists) "
+                         "that differ from the cluster's configuration");
 
         finding_advise(finding,
-                       "Nothing while an update runs. Otherwise give all members the same "
-                       "hawser.env, and deploy again: `deploy/hawser deploy` for a stack, or "
+                       "During an update, no action is needed. Otherwise, give all members the "
+                       "same hawser.env, and apply it: run `deploy/hawser deploy` on a Swarm, or "
                        "`hawser-node restart` on each Debian machine.",
                        NULL);
     }
@@ -91,12 +93,14 @@ find_older_declarations(const struct finder *f)
             json_t *finding = finding_warn(f,
                                            m->address,
                                            RULE_NONE,
-                                           "it has applied declaration %llu of %llu",
+                                           "this member still uses version %llu of the cluster's "
+                                           "configuration, but the latest version is %llu",
                                            (unsigned long long)m->status.generation,
                                            (unsigned long long)newest);
 
             finding_advise(finding,
-                           "Nothing: it catches up. If this lasts, `hactl explain NODE` says why.",
+                           "The member normally catches up automatically. If this warning stays, "
+                           "run `hactl explain NODE` to see why.",
                            NULL);
         }
     }
@@ -138,22 +142,22 @@ warn_of_undeployed_move(const struct finder *f, const struct picture_member *m)
         !was_deployed_as_primary(s, m)) {
         return;
     }
-    (void)snprintf(
-        to_do,
-        sizeof to_do,
-        s->job_declared != 0
-            ? "To keep the primary where it is, name %s as the primary in the file that you "
-              "deploy, and deploy it; that restarts nothing."
-            : "To keep the primary where it is, set PRIMARY_IP on all machines, and type: "
-              "hactl declare %s",
-        p->leader->address);
+    (void)snprintf(to_do,
+                   sizeof to_do,
+                   s->job_declared != 0
+                       ? "To keep the current primary, set the primary (PRIMARY_IP) to %s in the "
+                         "file that you deploy, and deploy again. This restarts nothing."
+                       : "To keep the current primary, set PRIMARY_IP to its address on all "
+                         "machines, and run: hactl declare %s",
+                   p->leader->address);
     const bool stays = s->declaration.failover == FAILOVER_AUTO;
     json_t *finding = finding_warn(f,
                                    m->address,
                                    RULE_NONE,
-                                   "it was deployed as the primary, and %s was declared since; %s",
+                                   "your deployment specifies this member as the primary, but %s "
+                                   "was chosen as the primary later; %s",
                                    s->declaration.primary,
-                                   stays ? "an unchanged deployment moves nothing"
+                                   stays ? "deploying the same file again does not move the primary"
                                          : "the next deployment can move the primary back");
 
     finding_advise(finding, to_do, NULL);
@@ -185,18 +189,19 @@ warn_of_uncopied_slots(const struct finder *f, const struct picture_member *m)
         slots_count_lost(&p->leader->status, &m->status) == 0) {
         return;
     }
-    json_t *finding = finding_warn(
-        f,
-        m->address,
-        RULE_SWITCHOVER_WAITS,
-        "it has no usable copy of a slot yet, so the role does not return to it (rule %d)",
-        RULE_SWITCHOVER_WAITS);
+    json_t *finding =
+        finding_warn(f,
+                     m->address,
+                     RULE_SWITCHOVER_WAITS,
+                     "Hawser is not moving the primary back to this member yet, because a logical "
+                     "replication slot has no usable copy here and would be lost (rule %d)",
+                     RULE_SWITCHOVER_WAITS);
 
-    finding_advise(
-        finding,
-        "Keep the program that reads the replication slot running, such as a subscriber or "
-        "Debezium; the primary then moves back by itself. `hactl plan NODE` names the slot.",
-        NULL);
+    finding_advise(finding,
+                   "Keep the program that reads the replication slot running, such as a subscriber "
+                   "or Debezium. The primary then moves back automatically. To see which slot is "
+                   "affected, run `hactl plan NODE`.",
+                   NULL);
     put_text(finding, "see", MANUAL_LINK("the-role-does-not-return-to-the-declared-primary"));
 }
 
@@ -219,7 +224,7 @@ find_due_switchover(const struct finder *f)
     }
     json_t *finding = finding_add(f,
                                   NULL,
-                                  "The declared primary is %s, and %s serves",
+                                  "You chose %s as the primary, but the current primary is %s",
                                   s->declaration.primary,
                                   p->leader->address);
     const struct picture_member *declared = picture_member_at(p, s->declaration.primary);
@@ -227,17 +232,19 @@ find_due_switchover(const struct finder *f)
     if (declared != NULL && declared->is_fresh && declared->status.is_nofailover &&
         !declared->status.pg.rejects_clients) {
         finding_advise(finding,
-                       "A tag (nofailover, delay or upstream) or HA_NOFAILOVER keeps the declared "
-                       "primary from taking over. Remove it (`hactl tags unset NODE TAG`), or "
-                       "deploy another PRIMARY_IP. To see the tags:",
+                       "The member that you chose cannot be promoted, because it has a tag "
+                       "(nofailover, delay or upstream) or the setting HA_NOFAILOVER. Remove that "
+                       "setting, or remove the tag with `hactl tags unset NODE TAG`. Or deploy "
+                       "with another PRIMARY_IP. To see the tags, run:",
                        "hactl tags");
         return;
     }
-    finding_advise(finding,
-                   "Start the declared primary if it is off. To keep the one that serves, make it "
-                   "the PRIMARY_IP in hawser.env (or compose.yml), put the other among "
-                   "REPLICAS_IP, and deploy. To see what the switchover waits for:",
-                   "hactl explain");
+    finding_advise(
+        finding,
+        "If the member that you chose is down, start it. To keep the current primary instead, make "
+        "it the PRIMARY_IP in hawser.env (or compose.yml), move the other address to REPLICAS_IP, "
+        "and deploy again. To see what the switchover is waiting for, run:",
+        "hactl explain");
     finding_blame(finding, s->declaration.primary);
 }
 
@@ -286,10 +293,11 @@ find_alter_system(const struct finder *f)
         json_t *finding = finding_warn(f,
                                        p->leader->address,
                                        RULE_NONE,
-                                       "ALTER SYSTEM has set %s there, but not on all standbys",
+                                       "ALTER SYSTEM has set %s on this server but not on all "
+                                       "standbys, so a switchover can undo the change",
                                        names);
 
         finding_advise(
-            finding, "To give its values to all members, type: hactl settings adopt", NULL);
+            finding, "To apply the same values to all members, run: hactl settings adopt", NULL);
     }
 }

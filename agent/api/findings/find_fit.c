@@ -51,15 +51,15 @@ find_short_connections(const struct finder *f)
     if (verdict == FIT_ROOM) {
         return;
     }
-    json_t *finding = finding_add(
-        f,
-        p->core->config.address,
-        "The gateways can open %lu connections, but the primary %s max_connections=%lu and "
-        "reserves %lu",
-        n,
-        lower == s->max_connections ? "has" : "will have",
-        lower,
-        s->reserved_connections);
+    json_t *finding =
+        finding_add(f,
+                    p->core->config.address,
+                    "The gateways can open %lu connections, which is more than PostgreSQL accepts: "
+                    "the primary %s max_connections=%lu, and %lu of those are reserved",
+                    n,
+                    lower == s->max_connections ? "has" : "will have",
+                    lower,
+                    s->reserved_connections);
 
     (void)snprintf(command,
                    sizeof command,
@@ -67,11 +67,15 @@ find_short_connections(const struct finder *f)
                    s->is_altered ? "hactl settings adopt && " : "",
                    MAX(higher, n + s->reserved_connections));
     finding_advise(finding,
-                   verdict == FIT_SHORT ? "Lower PGPOOL_NUM_INIT_CHILDREN, or type:"
-                                        : "Lower default_pool_size in PGBOUNCER_CONF, or type:",
+                   verdict == FIT_SHORT
+                       ? "Lower the gateways' limit PGPOOL_NUM_INIT_CHILDREN. Or raise "
+                         "max_connections, which restarts PostgreSQL, by running:"
+                       : "Lower default_pool_size in PGBOUNCER_CONF. Or raise max_connections, "
+                         "which restarts PostgreSQL, by running:",
                    command);
     if (verdict == FIT_DOUBTFUL) {
-        finding_set_note(finding, "clients are refused if they fill PgBouncer's pools");
+        finding_set_note(finding,
+                         "new connections, which are refused if clients fill PgBouncer's pools");
     }
 }
 
@@ -84,13 +88,14 @@ add_long_delays(const struct finder *f)
     EACH_MEMBER(m, f->picture)
     {
         if (m->is_fresh && fit_delay_outlasts_slot(m->status.delay_ms, ttl_ms)) {
-            json_t *finding = finding_add(f,
-                                          m->address,
-                                          "%s: with a delay of %u s and HA_SLOT_TTL=%u, a restart "
-                                          "can cost that standby its slot",
-                                          m->name,
-                                          m->status.delay_ms / 1000,
-                                          ttl_ms / 1000);
+            json_t *finding =
+                finding_add(f,
+                            m->address,
+                            "%s: this delayed standby can lose its replication slot during a "
+                            "restart, because its delay of %u s is too long for HA_SLOT_TTL=%u",
+                            m->name,
+                            m->status.delay_ms / 1000,
+                            ttl_ms / 1000);
 
             finding_advise(
                 finding,
@@ -127,7 +132,7 @@ find_misfit_settings(const struct finder *f)
         (void)snprintf(command, sizeof command, "hactl settings list %s", m->name);
         finding_advise(finding,
                        "Lower or remove that value where it is set, or override it with `hactl "
-                       "settings set NAME=VALUE`. To see where it is set:",
+                       "settings set NAME=VALUE`. To see where it is set, run:",
                        command);
         finding_set_item(finding, m->name);
     }

@@ -15,13 +15,14 @@
 #define CANARY_DOUBT_MS 7000
 #define PCP_PATIENCE_MS 10000 /* after a primary has opened */
 #define TOGETHER_MS 8000 /* between the last words of a gateway and a member that died at once */
-#define WHY_MAX 1200
+#define WHY_MAX 2000
 #define DOUBT_TO_DO                                                                                \
-    "Wait: this ends by itself, or becomes `Writes fail` with a cause. If it recurs, stop other "  \
-    "heavy work on the machines (`top`), and look for disk errors (`dmesg`)."
+    "Wait a few seconds, and check again. This warning either disappears or changes to `Writes "   \
+    "fail` with a cause. If it appears often, check the machines for high load (`top`) and disk "  \
+    "errors (`dmesg`)."
 #define FULL_TO_DO                                                                                 \
-    "Make the applications' connection pools smaller, or raise PGPOOL_NUM_INIT_CHILDREN and "      \
-    "max_connections (in POSTGRESQL_CONF) in hawser.env or compose.yml, and deploy."
+    "Make the applications' connection pools smaller. Or raise both PGPOOL_NUM_INIT_CHILDREN and " \
+    "max_connections (in POSTGRESQL_CONF) in hawser.env or compose.yml, and deploy again."
 
 static const struct gateway_roll *
 roll_of(const struct finder *f)
@@ -126,18 +127,19 @@ static void
 advise_on_gateways(json_t *finding, bool has_vanished)
 {
     if (has_vanished) {
-        finding_advise(
-            finding,
-            "Start the gateway again, or its machine. For a stack, `deploy/hawser status` says why "
-            "it does not run; elsewhere use `docker compose up -d`, or on Debian start the service "
-            "hawser-pgpool or hawser-pgbouncer. Only if it is gone for good, type:",
-            "hactl gateway forget");
+        finding_advise(finding,
+                       "Start the gateway or its machine. On a Swarm, `deploy/hawser status` shows "
+                       "why the gateway is not running. With Compose, run `docker compose up -d`. "
+                       "On Debian, start the service hawser-pgpool or hawser-pgbouncer. Only if "
+                       "you have removed the gateway permanently, clear this warning with:",
+                       "hactl gateway forget");
     } else {
         finding_advise(
             finding,
-            "Check that the gateway's machine reaches the primary's PostgreSQL port. Its log has "
-            "the whole error: `deploy/hawser logs pgpool` for a stack, `docker compose logs "
-            "pgpool`, or on Debian `journalctl -u hawser-pgpool`; likewise for pgbouncer.",
+            "Check that the gateway's machine can reach PostgreSQL's port on the primary. For the "
+            "complete error, read the gateway's log: run `deploy/hawser logs pgpool` on a Swarm, "
+            "`docker compose logs pgpool` with Compose, or `journalctl -u hawser-pgpool` on "
+            "Debian. For PgBouncer, replace pgpool with pgbouncer.",
             NULL);
     }
 }
@@ -168,20 +170,29 @@ find_no_gateway(const struct finder *f)
                                gateway_roll_why(g, f->picture->now));
             }
         }
-        json_t *finding = finding_add(f, NULL, "No %s serves: %s", gateway_kind_title(kind), why);
+        json_t *finding = finding_add(f,
+                                      NULL,
+                                      "No %s gateway can connect applications to the primary: %s",
+                                      gateway_kind_title(kind),
+                                      why);
 
         advise_on_gateways(finding, has_vanished);
         finding_set_item(finding, gateway_kind_title(kind));
     }
     if (is_pcp_alone_and_bad(f) && is_pcp_overdue(f)) {
         const struct gateway_view *g = &f->picture->core->gateways.at[0];
-        json_t *finding = finding_add(f, NULL, "No Pgpool-II serves: %s: %s", g->address, g->why);
+        json_t *finding =
+            finding_add(f,
+                        NULL,
+                        "No Pgpool-II gateway can connect applications to the primary: %s: %s",
+                        g->address,
+                        g->why);
 
-        finding_advise(
-            finding,
-            "Start the gateways; for a stack, `deploy/hawser status` says why they do not run. If "
-            "they run, correct their addresses in the members' PGPOOL_HOSTS. Then check them:",
-            "hactl gateway");
+        finding_advise(finding,
+                       "Start the gateways. On a Swarm, `deploy/hawser status` shows why they are "
+                       "not running. If they are running, correct their addresses in the members' "
+                       "setting PGPOOL_HOSTS. To check the gateways, run:",
+                       "hactl gateway");
         finding_set_item(finding, gateway_kind_title(GATEWAY_KIND_PGPOOL));
         finding_set_own(f, finding);
     }
@@ -198,14 +209,20 @@ find_unconfirmed_writes(const struct finder *f)
         const struct tally tally = count_kind(f, kind);
 
         if (tally.of[GATEWAY_WAY_WORKS] == 0 && tally.of[GATEWAY_WAY_UNKNOWN] > 0) {
-            json_t *finding = finding_add(
-                f, NULL, "No %s has reached the primary lately", gateway_kind_title(kind));
+            json_t *finding =
+                finding_add(f,
+                            NULL,
+                            "No %s gateway has reached the primary in the last few seconds",
+                            gateway_kind_title(kind));
 
             finding_advise(finding, DOUBT_TO_DO, NULL);
         }
     }
     if (is_pcp_alone_and_bad(f) && !is_pcp_overdue(f)) {
-        json_t *finding = finding_add(f, NULL, "No Pgpool-II is known to serve");
+        json_t *finding = finding_add(f,
+                                      NULL,
+                                      "Hawser has not yet found a Pgpool-II gateway that connects "
+                                      "applications to the primary");
 
         finding_advise(finding, NULL, "hactl gateway");
         finding_set_own(f, finding);
@@ -213,7 +230,10 @@ find_unconfirmed_writes(const struct finder *f)
     if (p->is_leader && serving_since(f).ms != 0 && health->has_committed &&
         p->core->config.sick_ms != 0 && mono_sub(p->now, health->done_at) >= CANARY_DOUBT_MS) {
         json_t *finding = finding_add(
-            f, p->core->config.address, "The test commit of %s takes long", p->core->config.name);
+            f,
+            p->core->config.address,
+            "Hawser's test commit on the primary %s has not completed for several seconds",
+            p->core->config.name);
 
         finding_advise(finding, DOUBT_TO_DO, NULL);
         finding_set_own(f, finding);
@@ -271,12 +291,13 @@ find_lost_gateways(const struct finder *f)
         const struct tally tally = count_kind(f, g->kind);
 
         if (tally.of[GATEWAY_WAY_FAILS] < tally.n && way_of(f, g) == GATEWAY_WAY_FAILS) {
-            json_t *finding = finding_add(f,
-                                          NULL,
-                                          "The gateway %s (%s) does not serve: %s",
-                                          g->host,
-                                          gateway_kind_title(g->kind),
-                                          gateway_roll_why(g, now));
+            json_t *finding =
+                finding_add(f,
+                            NULL,
+                            "The gateway %s (%s) cannot connect applications to the primary: %s",
+                            g->host,
+                            gateway_kind_title(g->kind),
+                            gateway_roll_why(g, now));
 
             advise_on_gateways(finding, gateway_roll_has_vanished(g, now));
             finding_blame(finding, lost_with(f->picture, g));
@@ -311,10 +332,11 @@ find_wrong_gateways(const struct finder *f)
             finding_advise(finding,
                            *rule_to_do(g->rule) != '\0'
                                ? rule_to_do(g->rule)
-                               : "This should take seconds. If it stays, restart that gateway, "
-                                 "which ends its sessions: `docker service update --force "
-                                 "STACK_pgpool` for a stack, `docker compose restart pgpool`, or "
-                                 "on Debian the service hawser-pgpool. Then check it:",
+                               : "This normally resolves within seconds. If the warning stays, "
+                                 "restart the gateway, which closes its client connections. On a "
+                                 "Swarm, run `docker service update --force STACK_pgpool`. With "
+                                 "Compose, run `docker compose restart pgpool`. On Debian, restart "
+                                 "the service hawser-pgpool. To check the gateway afterwards, run:",
                            "hactl gateway");
             finding_blame(finding, machine_of(f, g));
         }
@@ -342,8 +364,12 @@ find_silent_gateways(const struct finder *f)
 
     for (uint32_t i = 0; i < hold->n_poolers && f->picture->is_leader; i++) {
         if (hold->poolers[i].is_silent) {
-            json_t *finding = finding_add(
-                f, NULL, "The gateway %s does not answer the agent", hold->poolers[i].name);
+            json_t *finding =
+                finding_add(f,
+                            NULL,
+                            "The gateway %s does not respond to the primary's Hawser agent, so its "
+                            "clients may get errors during a switchover or restart",
+                            hold->poolers[i].name);
 
             finding_advise(finding, rule_to_do(RULE_GATEWAY_IS_SILENT), NULL);
             finding_set_item(finding, hold->poolers[i].name);
@@ -359,12 +385,13 @@ find_one_gateway(const struct finder *f)
     const struct core *core = f->picture->core;
 
     if (count_serving_by_pcp(core) == 1 && f->picture->n > 1) {
-        json_t *finding =
-            finding_add(f,
-                        NULL,
-                        "Only one Pgpool-II serves, and its clients depend on its node: %s",
-                        core->gateways.n > 1 ? "hactl gateway says why"
-                                             : "start another one, or raise PGPOOL_REPLICAS");
+        json_t *finding = finding_add(f,
+                                      NULL,
+                                      "Only one Pgpool-II gateway is working, so its clients "
+                                      "cannot connect if its machine fails. %s",
+                                      core->gateways.n > 1
+                                          ? "To see why the others do not work, run: hactl gateway"
+                                          : "Start another gateway, or raise PGPOOL_REPLICAS");
 
         finding_advise(finding, NULL, "hactl gateway");
         finding_blame(finding, find_missing_voter(f->picture, false));
@@ -391,16 +418,24 @@ find_all_gateways_full(const struct finder *f)
         return;
     }
     const struct room_facts *room = &primary->status.pg.room;
-    char who[ROOM_NAME_MAX + 40] = "";
+    char who[ROOM_NAME_MAX + 64] = "";
 
     if (room->n_sessions != 0) {
-        (void)snprintf(
-            who, sizeof who, "; the role %s has %u", room->busiest_role, room->n_sessions);
+        (void)snprintf(who,
+                       sizeof who,
+                       "; the database role %s has %u connections",
+                       room->busiest_role,
+                       room->n_sessions);
     }
     finding_advise(
-        finding_add(f, NULL, "All %u sessions of the gateways are in use%s", n_sessions, who),
-        "Restart that application, and limit it, as with `hactl query -c \"ALTER ROLE NAME "
-        "CONNECTION LIMIT 20\"`. " FULL_TO_DO,
+        finding_add(f,
+                    NULL,
+                    "All %u connections that the gateways allow are in use, so applications cannot "
+                    "open new ones%s",
+                    n_sessions,
+                    who),
+        "Restart the application that uses the most connections, and give its role a limit, for "
+        "example with `hactl query -c \"ALTER ROLE NAME CONNECTION LIMIT 20\"`. " FULL_TO_DO,
         NULL);
 }
 
@@ -413,12 +448,13 @@ find_full_gateways(const struct finder *f)
 
     for (const struct gateway_entry *g = roll->at; g < roll->at + roll->n; g++) {
         if (g->sessions_full != 0 && !gateway_roll_has_vanished(g, f->picture->now)) {
-            json_t *finding = finding_add(f,
-                                          NULL,
-                                          "Pgpool-II %s is full: all %u sessions are in use; see "
-                                          "PGPOOL_NUM_INIT_CHILDREN",
-                                          g->host,
-                                          g->sessions_full);
+            json_t *finding =
+                finding_add(f,
+                            NULL,
+                            "Pgpool-II %s is full and refuses new clients: all %u connections are "
+                            "in use (the limit is PGPOOL_NUM_INIT_CHILDREN)",
+                            g->host,
+                            g->sessions_full);
 
             finding_advise(finding, FULL_TO_DO, NULL);
             put_text(finding, "subject", g->host);
@@ -427,12 +463,13 @@ find_full_gateways(const struct finder *f)
     }
     for (uint32_t i = 0; core->raft.is_ready && roll->n == 0 && i < core->gateways.n; i++) {
         const struct gateway_view *g = &core->gateways.at[i];
-        char what[96];
+        char what[160];
 
         if (gateway_is_full(g)) {
             (void)snprintf(what,
                            sizeof what,
-                           " is full: all %u sessions are in use; see PGPOOL_NUM_INIT_CHILDREN",
+                           " is full and refuses new clients: all %u connections are in use (the "
+                           "limit is PGPOOL_NUM_INIT_CHILDREN)",
                            g->view.max_sessions);
             json_t *finding = add_about(f, g, what);
 
@@ -449,17 +486,17 @@ find_refused_copies(const struct finder *f)
 
     for (const struct gateway_entry *g = roll->at; g < roll->at + roll->n; g++) {
         if (g->refused_copies[0] != 0 && !gateway_roll_has_vanished(g, f->picture->now)) {
-            json_t *finding =
-                finding_add(f,
-                            NULL,
-                            "Pgpool-II %s has a password that PostgreSQL refuses, for: %s",
-                            g->host,
-                            g->refused_copies);
+            json_t *finding = finding_add(f,
+                                          NULL,
+                                          "Pgpool-II %s has stored passwords that PostgreSQL "
+                                          "rejects, so these roles cannot log in through it: %s",
+                                          g->host,
+                                          g->refused_copies);
 
             finding_advise(finding,
-                           "Set PGPOOL_SCRAM=all in hawser.env (or compose.yml), take these roles "
-                           "out of PGPOOL_USERS_FILE if you have one, and deploy. The gateway then "
-                           "needs no copies of their passwords.",
+                           "Set PGPOOL_SCRAM=all in hawser.env (or compose.yml). If you have a "
+                           "PGPOOL_USERS_FILE, remove these roles from it. Then deploy again. The "
+                           "gateway will no longer need copies of their passwords.",
                            NULL);
             put_text(finding, "subject", g->host);
             finding_set_item(finding, g->name);
@@ -474,11 +511,12 @@ find_interpreting_gateways(const struct finder *f)
 
     for (const struct gateway_view *g = all->at; g < all->at + all->n; g++) {
         if (g->has_view && g->view.is_interpreting) {
-            finding_advise(add_about(f, g, " " GATEWAY_INTERPRETING_WARNING),
-                           "Update a gateway that is older than 0.4.0. Otherwise remove the "
-                           "setting that its log names (on a Swarm: `deploy/hawser logs pgpool`) "
-                           "from hawser.env or compose.yml, and deploy.",
-                           NULL);
+            finding_advise(
+                add_about(f, g, " " GATEWAY_INTERPRETING_WARNING),
+                "If the gateway is older than Hawser 0.4.0, update it. Otherwise, its log shows "
+                "the setting that causes this (on a Swarm, run `deploy/hawser logs pgpool`). "
+                "Remove that setting from hawser.env or compose.yml, and deploy again.",
+                NULL);
         }
     }
 }
@@ -492,7 +530,7 @@ find_balancing_gateways(const struct finder *f)
         if (g->has_view && g->view.is_balancing) {
             finding_advise(
                 add_about(f, g, ": " GATEWAY_BALANCE_WARNING),
-                "Set PGPOOL_LOAD_BALANCE=off in hawser.env (or compose.yml), and deploy.",
+                "Set PGPOOL_LOAD_BALANCE=off in hawser.env (or compose.yml), and deploy again.",
                 NULL);
         }
     }

@@ -22,19 +22,20 @@ find_few_connections(const struct finder *f)
         s->n_connections * 100 < s->max_connections * CONNECTIONS_PERCENT) {
         return;
     }
-    json_t *finding = finding_add(f,
-                                  p->core->config.address,
-                                  "%s has %d%% or more of its %llu connections in use",
-                                  p->core->config.name,
-                                  CONNECTIONS_PERCENT,
-                                  (unsigned long long)s->max_connections);
+    json_t *finding = finding_add(
+        f,
+        p->core->config.address,
+        "%s is close to its connection limit: at least %d%% of its %llu connections are in use",
+        p->core->config.name,
+        CONNECTIONS_PERCENT,
+        (unsigned long long)s->max_connections);
 
-    finding_advise(
-        finding,
-        "Make the applications' connection pools smaller, or raise the limit with `hactl settings "
-        "set max_connections=N` and `hactl restart --pending`. To see who has them:",
-        "hactl query -c \"SELECT usename, datname, pg_catalog.count(*) "
-        "FROM pg_catalog.pg_stat_activity GROUP BY 1, 2\" --pinned");
+    finding_advise(finding,
+                   "Make the applications' connection pools smaller, or raise the limit with "
+                   "`hactl settings set max_connections=N` and `hactl restart --pending`. To see "
+                   "who is using the connections, run:",
+                   "hactl query -c \"SELECT usename, datname, pg_catalog.count(*) "
+                   "FROM pg_catalog.pg_stat_activity GROUP BY 1, 2\" --pinned");
 }
 
 void
@@ -65,11 +66,11 @@ find_clocks_apart(const struct finder *f)
         finding_advise(
             finding_add(f,
                         NULL,
-                        "The clock of %s is %lld s ahead of that of %s",
+                        "The clock of %s is %lld seconds ahead of the clock of %s",
                         first->name,
                         (long long)((most_ms - least_ms + 500) / 1000),
                         last->name),
-            "Synchronize the clocks with NTP: type `timedatectl set-ntp true` on each machine.",
+            "To synchronize the clocks with NTP, run `timedatectl set-ntp true` on each machine.",
             NULL);
     }
 }
@@ -84,12 +85,16 @@ find_weakened_policy(const struct finder *f)
         mono_sub(f->picture->now, board->weakened_at) > WEAKENING_SHOWN_MS) {
         return;
     }
-    json_t *finding = finding_add(f, NULL, "Less protection: %s", board->weakened);
+    json_t *finding =
+        finding_add(f,
+                    NULL,
+                    "A configuration change has reduced the protection of the cluster: %s",
+                    board->weakened);
 
     finding_advise(finding,
-                   "Nothing, if that was meant. Otherwise put the former value back into "
-                   "hawser.env and deploy, or set it back with `hactl settings set` if it was "
-                   "changed that way. To see when it happened:",
+                   "If you intended this, no action is needed. Otherwise, restore the previous "
+                   "value in hawser.env and deploy again, or use `hactl settings set` if the value "
+                   "was changed that way. To see when it changed, run:",
                    "hactl events");
     (void)snprintf(item, sizeof item, "%lld", (long long)board->weakened_at.ms);
     finding_set_item(finding, item);

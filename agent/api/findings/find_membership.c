@@ -14,7 +14,7 @@
 #include "store/state/admission.h"
 #include "store/state/voters.h"
 
-#define WORDS_MAX 200
+#define WORDS_MAX 512
 #define IMPOSTOR_RECENT_MS 5000
 
 /* A step of a change of members. `to_do` is "" for a step that ends by itself. */
@@ -33,12 +33,15 @@ static void HA_PRINTF(4, 5) add(const struct finder *f,
     va_start(args, fmt);
     (void)vsnprintf(what, sizeof what, fmt, args);
     va_end(args);
-    (void)snprintf(whole,
-                   sizeof whole,
-                   "%s To call the change off, %s",
-                   s->is_paused ? "Members change only after `hactl resume`." : to_do,
-                   s->is_listed && s->job_listed == 0 ? "type: hactl members cancel"
-                                                      : "deploy the former list.");
+    (void)snprintf(
+        whole,
+        sizeof whole,
+        "%s To cancel the change, %s",
+        s->is_paused
+            ? "The cluster is paused, so this change continues only after you run `hactl resume`."
+            : to_do,
+        s->is_listed && s->job_listed == 0 ? "run: hactl members cancel"
+                                           : "deploy the previous list of members.");
     finding_advise(
         finding_warn(f, address, RULE_NONE, "%s", what), to_do[0] != 0 ? whole : NULL, NULL);
 }
@@ -50,7 +53,8 @@ add_learner(const struct finder *f, const struct picture_member *m)
     char how[WORDS_MAX] = "";
 
     if (!m->is_fresh) {
-        (void)snprintf(how, sizeof how, "%s", m->is_unwatched ? "" : "; it does not answer");
+        (void)snprintf(
+            how, sizeof how, "%s", m->is_unwatched ? "" : "; it is currently unreachable");
     } else if (pg->run != PG_RUN_UP && pg->clone_total_bytes != 0) {
         (void)snprintf(how,
                        sizeof how,
@@ -65,8 +69,9 @@ add_learner(const struct finder *f, const struct picture_member *m)
     }
     add(f,
         m->address,
-        "Keep its agent running, and wait; `hactl status --watch` shows the progress.",
-        "it gets a vote when it has caught up%s",
+        "Keep this member running, and wait. To see the progress, run `hactl status --watch`.",
+        "this member is joining, and will count toward the majority when it has caught up with the "
+        "primary%s",
         how);
 }
 
@@ -75,21 +80,23 @@ add_outgoing(const struct finder *f, const struct member *m)
 {
     const struct state *s = &f->picture->core->state;
     const char *awaited = succession_awaited(f->picture->core, m);
-    const char *as = declaration_lists(&s->declaration, m->address) ? " as a voter" : "";
+    const char *as =
+        declaration_lists(&s->declaration, m->address) ? " of voting members" : " of members";
 
     if (awaited != NULL) {
         add(f,
             m->address,
-            "Keep it running, and wait: it leaves by itself.",
-            "it is no longer declared%s, and stays until %s has caught up",
+            "Keep this member running, and wait. Hawser completes the change automatically.",
+            "this member was removed from the list%s, but the cluster still needs it until %s has "
+            "caught up",
             as,
             awaited);
     } else {
         add(f,
             m->address,
-            "Keep it running, and start the members that do not answer.",
-            "it is no longer declared%s, and stays until another member is the primary, the "
-            "others have a majority, and commits do not need it",
+            "Keep this member running, and start any members that are unreachable.",
+            "this member was removed from the list%s, but stays until another member is the "
+            "primary, the other members form a majority, and commits no longer depend on it",
             as);
     }
 }
@@ -120,12 +127,19 @@ find_changing_votes(const struct finder *f)
     for (const struct member *m = s->members; m < s->members + state_slots(s); m++) {
         if (m->id != 0 && (member_votes(m) != member_voted(s, m) ||
                            member_votes(m) != votes_in_raft(core, m->id))) {
-            add(f, m->address, "", "its vote is being %s", member_votes(m) ? "added" : "removed");
+            add(f,
+                m->address,
+                "",
+                "this member is being %s the voting members",
+                member_votes(m) ? "added to" : "removed from");
         }
     }
     for (uint32_t i = 0; i < core->raft.n_servers; i++) {
         if (core->raft.servers[i].is_voter && state_member(s, core->raft.servers[i].id) == NULL) {
-            add(f, core->raft.servers[i].address, "", "its vote is being removed");
+            add(f,
+                core->raft.servers[i].address,
+                "",
+                "this member is being removed from the voting members");
         }
     }
 }
@@ -139,11 +153,12 @@ find_broken_links(const struct finder *f)
     for (size_t to = 0; to < state_slots(s); to++) {
         for (size_t from = 0; from < state_slots(s); from++) {
             if ((links_broken_to(core, to) >> from & 1) != 0) {
-                json_t *finding = finding_warn(f,
-                                               s->members[to].address,
-                                               RULE_NONE,
-                                               "it does not hear %s, although both run",
-                                               s->members[from].address);
+                json_t *finding = finding_warn(
+                    f,
+                    s->members[to].address,
+                    RULE_NONE,
+                    "this member receives no network messages from %s, although both are running",
+                    s->members[from].address);
 
                 finding_advise(finding,
                                "Check the network and the firewalls: TCP port 7420 (HA_PEER_PORT) "
@@ -160,12 +175,12 @@ find_false_claim(const struct finder *f)
     const struct core *core = f->picture->core;
 
     if (core->impostor.n > 0 && mono_sub(core->now, core->impostor.at) <= IMPOSTOR_RECENT_MS) {
-        (void)finding_warn(
-            f,
-            core->impostor.address,
-            RULE_FALSE_CLAIM,
-            "an agent at %s speaks for it, but not with its key and id: refused (rule 160)",
-            core->impostor.source);
+        (void)finding_warn(f,
+                           core->impostor.address,
+                           RULE_FALSE_CLAIM,
+                           "Hawser rejected an agent at %s that claims to be this member, but does "
+                           "not have its key and ID (rule 160)",
+                           core->impostor.source);
     }
 }
 
@@ -176,14 +191,18 @@ find_expelled(const struct finder *f)
 
     for (size_t i = 0; i < HA_EXPELLED_MAX; i++) {
         if (s->expelled[i][0] != 0 && declaration_lists(&s->declaration, s->expelled[i])) {
-            json_t *finding = finding_warn(f, s->expelled[i], RULE_NONE, "expelled");
+            json_t *finding = finding_warn(f,
+                                           s->expelled[i],
+                                           RULE_NONE,
+                                           "this member was expelled with `hactl expel` and cannot "
+                                           "rejoin, but it is still in the list of members");
 
-            finding_advise(
-                finding,
-                "Somebody has shut it out as untrusted. Reinstall that machine, and replace each "
-                "secret (on a Swarm: `deploy/hawser rotate NAME`; --help lists the names). Then "
-                "type `hactl readmit` with its address, or take it out of REPLICAS_IP and deploy.",
-                NULL);
+            finding_advise(finding,
+                           "An administrator blocked this machine as untrusted. Reinstall the "
+                           "machine, and replace every secret (on a Swarm, run `deploy/hawser "
+                           "rotate NAME`; --help lists the names). Then either run `hactl readmit` "
+                           "with its address, or remove it from REPLICAS_IP and deploy again.",
+                           NULL);
         }
     }
 }
@@ -210,11 +229,12 @@ find_other_clusters(const struct finder *f)
 
     for (const struct peer_view *p = core->peers; p < core->peers + core->n_peers; p++) {
         if (other_cluster_is_at(core, p)) {
-            json_t *finding = finding_warn(f,
-                                           p->address,
-                                           RULE_OTHER_CLUSTER,
-                                           "it belongs to another cluster, %016llx",
-                                           (unsigned long long)p->other_cluster);
+            json_t *finding = finding_warn(
+                f,
+                p->address,
+                RULE_OTHER_CLUSTER,
+                "this machine belongs to a different Hawser cluster, with the ID %016llx",
+                (unsigned long long)p->other_cluster);
 
             put_text(finding_facts(finding), "code", f->kind->code); /* although it cites a rule */
         }
@@ -232,9 +252,10 @@ find_missing_members(const struct finder *f)
         if (picture_member_at(f->picture, address) == NULL && admission_wants(s, address)) {
             add(f,
                 address,
-                "Start its agent, and read its log: `deploy/hawser logs` for a stack, `docker "
-                "compose logs`, or on Debian `journalctl -u hawser-agent`.",
-                "it is declared, and has not joined");
+                "Start the Hawser agent on that machine, and read its log: run `deploy/hawser "
+                "logs` on a Swarm, `docker compose logs` with Compose, or `journalctl -u "
+                "hawser-agent` on Debian.",
+                "this machine is in the list of members, but has not joined the cluster yet");
         }
     }
 }
@@ -280,13 +301,14 @@ find_doubles(const struct finder *f)
             json_t *finding = finding_warn(f,
                                            peer->address,
                                            RULE_NONE,
-                                           "another agent, at %s, uses its NODE_IP and is refused",
+                                           "Hawser rejected another agent, at %s, because it uses "
+                                           "the same NODE_IP as this member",
                                            peer->other.source[0] != 0 ? peer->other.source : "?");
 
             finding_advise(finding,
-                           "Correct the NODE_IP of the refused agent to its own machine's address, "
-                           "in its hawser.env or compose.yml, and restart it. If that machine is a "
-                           "clone that you do not need, switch it off.",
+                           "On the rejected machine, set NODE_IP to that machine's own address in "
+                           "hawser.env or compose.yml, and restart its agent. If the machine is a "
+                           "clone that you do not need, shut it down.",
                            NULL);
         }
     }
@@ -313,25 +335,25 @@ warn_of_lost_state(const struct finder *f, const struct picture_member *m)
     const struct picture *p = f->picture;
     const struct state *s = &p->core->state;
     char to_do[WORDS_MAX] =
-        "Start the other members. Only if a majority is lost for good, use `hactl recover`, which "
-        "gives up commits that only the lost members have.";
+        "Start the other members. Only if most of the members are permanently lost, use `hactl "
+        "recover`, which loses any commits that exist only on the lost members.";
 
     if (state_count_voters(s) <= 2) {
         (void)snprintf(
             to_do,
             sizeof to_do,
             m->id == s->holder
-                ? "This can lose commits that only that member has. Type: hactl failover %s "
-                  "--force --dead %s"
-                : "This goes on without that member's data. Type: hactl recover %s --dead %s",
+                ? "You can continue without that member, but you lose any commits that exist only "
+                  "there. To do so, run: hactl failover %s --force --dead %s"
+                : "To continue without that member and its data, run: hactl recover %s --dead %s",
             p->self->address,
             m->address);
     }
-    json_t *finding =
-        finding_warn(f,
-                     m->address,
-                     RULE_NONE,
-                     "it has lost its state directory, and no majority is here to admit it again");
+    json_t *finding = finding_warn(f,
+                                   m->address,
+                                   RULE_NONE,
+                                   "this member has lost its state directory (HA_STATE_DIR), and "
+                                   "it cannot rejoin until a majority of the members is available");
 
     finding_advise(finding, to_do, NULL);
 }

@@ -11,7 +11,7 @@
 #include "agent/core/io/outlook.h"
 #include "base/reserve.h"
 
-#define SENTENCES_MAX 800
+#define SENTENCES_MAX 1200
 
 /* An operator pastes the commands as a superuser, into a database where an application may have
  * functions and operators with PostgreSQL's names. So each name has its schema, or PINNED leads. */
@@ -117,7 +117,7 @@ finish_of_server(const struct finder *f, struct draft *w, const char *item)
 
     if (server->is_outdated) {
         put_u64(w->facts, "measured_ago_s", server->measured_ago_s);
-        say(w->what, " (as PostgreSQL last said, %s ago)", time_of(server->measured_ago_s).text);
+        say(w->what, " (last measured %s ago)", time_of(server->measured_ago_s).text);
     }
     (void)finish(f, w, item);
 }
@@ -127,13 +127,13 @@ advise_on_slot(struct draft *w, const char *name, bool is_active)
 {
     if (is_active) {
         say(w->to_do,
-            "Its consumer, the program that reads the slot, is connected and does not keep up: "
-            "read that program's log and restart it, or pause large imports.");
+            "The program that reads the slot is connected, but is too slow. Check that program's "
+            "log and restart it, or pause large imports.");
         return;
     }
     say(w->to_do,
-        "Start its consumer, the program that reads the slot, such as a subscriber or Debezium. If "
-        "nobody needs the slot's changes any more, drop it:");
+        "Start the program that reads the slot, such as a subscriber or Debezium. If you no longer "
+        "need the slot's changes, drop the slot:");
     say(w->command, "hactl query -c \"SELECT pg_catalog.pg_drop_replication_slot('%s')\"", name);
 }
 
@@ -141,12 +141,14 @@ static void
 name_prepared(struct draft *w, const struct outlook_holder *h)
 {
     say(w->what, "the prepared transaction %" PRIu64, h->xid);
-    say(w->to_do, "Let the application that prepared it finish it. ");
+    say(w->to_do, "Let the application that prepared the transaction finish it. ");
     if (h->name[0] != 0 && h->database[0] != 0) {
-        say(w->to_do, "If you know that it was committed nowhere else, undo it:");
+        say(w->to_do,
+            "If you are sure that it was not committed in any other system, roll it back:");
         say(w->command, "hactl query -d %s -c \"ROLLBACK PREPARED '%s'\"", h->database, h->name);
     } else {
-        say(w->to_do, "For COMMIT PREPARED or ROLLBACK PREPARED, look up its name:");
+        say(w->to_do,
+            "To finish it yourself with COMMIT PREPARED or ROLLBACK PREPARED, look up its name:");
         say(w->command, "hactl query -c \"TABLE pg_catalog.pg_prepared_xacts\"");
     }
 }
@@ -155,8 +157,10 @@ name_prepared(struct draft *w, const struct outlook_holder *h)
 static void
 name_session(struct draft *w, const struct outlook_holder *h, const char *address)
 {
-    say(w->what, "the session of process %s", h->name);
-    say(w->to_do, "Let its transaction finish, or end the session, which rolls it back:");
+    say(w->what, "the session with process ID %s", h->name);
+    say(w->to_do,
+        "Wait until the session's transaction finishes. Or end the session, which rolls the "
+        "transaction back:");
     say(w->command,
         "hactl query -m %s -c \"" PINNED "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
         "WHERE pid = %s AND '%" PRIu64 "' IN (backend_xid, backend_xmin)\"",
@@ -189,9 +193,11 @@ name_standby(struct draft *w, const struct outlook_holder *h, const struct pictu
     const struct picture_member *m = member_of_slot(p, h->name);
 
     say(w->what, "the standby %s", m != NULL ? m->name : h->name);
-    say(w->to_do, "%s", h->is_active ? "End the oldest transaction there." : "Start that standby.");
+    say(w->to_do,
+        "%s",
+        h->is_active ? "End the oldest transaction on that standby." : "Start that standby.");
     if (m != NULL && h->is_active) {
-        say(w->to_do, " To find it:");
+        say(w->to_do, " To find that transaction, run:");
         say(w->command,
             "hactl query -m %s -c \"SELECT pid, xact_start FROM pg_catalog.pg_stat_activity "
             "WHERE backend_xmin IS NOT NULL ORDER BY 2\"",
@@ -223,9 +229,12 @@ add_holder(const struct finder *f, enum outlook_holder_kind kind)
     } else {
         name_standby(w, h, f->picture);
     }
-    say(w->what, " holds back vacuum by %" PRIu64 " transactions", h->age);
+    say(w->what,
+        " prevents vacuum from removing deleted rows, so tables grow; it is %" PRIu64
+        " transactions behind",
+        h->age);
     if (h->held_s > 0) {
-        say(w->what, ", for at least %s", time_of(h->held_s).text);
+        say(w->what, ", and has blocked vacuum for at least %s", time_of(h->held_s).text);
     }
     finish_of_server(f, w, KINDS[kind]); /* the oldest session changes, and is one finding */
 }
@@ -241,12 +250,13 @@ add_counter(const struct finder *f, const char *noun, const struct outlook_count
     put_text_or_null(w->facts, "database", c->database);
     put_u64(w->facts, "age", c->age);
     say(w->what,
-        "%" PRIu64 "%% of the %s IDs are used; at wraparound writes stop",
+        "%" PRIu64 "%% of the %s IDs are used; PostgreSQL stops accepting writes shortly before "
+                   "they run out (wraparound)",
         c->age * 100 / OUTLOOK_WRAPAROUND_AGE,
         noun);
     say(w->to_do,
-        "If `hactl doctor` names something that holds back vacuum, end that first. Then vacuum the "
-        "oldest database%s",
+        "Run `hactl doctor`. If it shows something that blocks vacuum, such as an old transaction, "
+        "end that first. Then vacuum the database with the oldest IDs%s",
         c->database[0] != 0 ? ":" : ".");
     if (c->database[0] != 0) {
         say(w->command, "hactl query -d %s -c VACUUM", c->database);
@@ -264,17 +274,21 @@ add_slot(const struct finder *f, const struct outlook_wal *slot)
 
     put_text(w->facts, "holder", slot->name);
     put_u64(w->facts, "bytes", slot->bytes);
-    say(w->what, "the replication slot %s keeps %s of WAL", slot->name, size_of(slot->bytes).text);
+    say(w->what,
+        "the replication slot %s makes PostgreSQL keep %s of WAL (write-ahead log) on the disk",
+        slot->name,
+        size_of(slot->bytes).text);
     const struct picture_member *standby = member_of_slot(f->picture, slot->waits_for);
 
     say(w->to_do,
-        server_of(f)->gives_up_slots
-            ? "The slot is given up just before the disk is full. "
-            : "The slot can fill the disk, unless you set hawser.give_up_slots=on. ");
+        server_of(f)->gives_up_slots ? "Hawser will discard the slot just before the disk is full. "
+                                     : "The slot can fill the disk, unless you allow Hawser to "
+                                       "discard it with hawser.give_up_slots=on. ");
     if (standby != NULL) {
         say(w->to_do,
-            "Its consumer waits for the standby %s, which lags. Look at the disk, load and network "
-            "of that machine; `hactl explain` says what it does.",
+            "The program that reads the slot is waiting for the standby %s, which is lagging. "
+            "Check the disk, load and network of that machine. To see what it is doing, run `hactl "
+            "explain`.",
             standby->name);
     } else {
         advise_on_slot(w, slot->name, slot->is_active);
@@ -287,7 +301,7 @@ say_time_left(struct draft *w, uint64_t seconds)
 {
     if (seconds != 0) {
         put_u64(w->facts, "full_in_s", seconds);
-        say(w->what, "; at this rate the disk is full in %s", time_of(seconds).text);
+        say(w->what, "; at this rate, the disk will be full in %s", time_of(seconds).text);
     }
 }
 
@@ -324,21 +338,22 @@ find_failing_repository(const struct finder *f)
     if (stall->cause[0] != '\0') {
         say(what, "%.300s", stall->cause);
     } else {
-        say(what, "the repository %s does not answer, or is too slow", stall->repository);
+        say(what, "the backup storage %s does not respond, or is too slow", stall->repository);
     }
     say(what,
-        "; at this rate the disks last %s",
-        left_s > MONTH_S ? "over a month" : time_of(left_s).text);
+        "; at this rate, the database disks will be full in %s",
+        left_s > MONTH_S ? "more than a month" : time_of(left_s).text);
     json_t *finding = finding_warn(f, f->picture->core->config.address, RULE_NONE, "%s", what);
 
     put_u64(finding_facts(finding), "full_in_s", left_s);
-    finding_advise(finding,
-                   "Repair the backup storage that HA_BACKUP names: switch it on, mount it, or "
-                   "correct its permissions; the archive then catches up by itself. If it is full, "
-                   "enlarge it, or lower HA_BACKUP_KEEP and type `hactl backup`. If the disks will "
-                   "not last, `hactl backups drop-wal --force` gives up the WAL that waits, and "
-                   "with it any restore to a time between the failure and the next backup.",
-                   NULL);
+    finding_advise(
+        finding,
+        "Repair the backup storage (HA_BACKUP): start it, mount it, or correct its permissions. "
+        "Archiving then catches up automatically. If the storage is full, enlarge it, or lower "
+        "HA_BACKUP_KEEP and run `hactl backup`. If the database disks would fill up first, `hactl "
+        "backups drop-wal --force` discards the WAL that is not archived yet. You then cannot "
+        "restore to any time between the failure and the next backup.",
+        NULL);
 }
 
 void
@@ -353,14 +368,16 @@ find_unarchived_wal(const struct finder *f)
 
     put_u64(w->facts, "bytes", server->unarchived.bytes);
     say(w->what,
-        "%s of WAL wait for the archive, the oldest for %s",
+        "%s of changes (WAL) have not been copied to the backup storage yet; the oldest file has "
+        "waited for %s",
         size_of(server->unarchived.bytes).text,
         time_of(server->unarchived_s).text);
     say_time_left(w, server->is_outdated ? 0 : server->archive_left_s);
     say(w->to_do,
-        "Check that the backup storage (HA_BACKUP, or your archive_command's) is on and has room; "
-        "`hactl log --postgres` has any error. The archive then catches up by itself. Delete "
-        "nothing in pg_wal. To see its last success and failure:");
+        "Check that the backup storage (HA_BACKUP, or the target of your archive_command) is "
+        "reachable and has free space. To see any errors, run `hactl log --postgres`. Archiving "
+        "catches up automatically when the storage works. Never delete files in pg_wal. To see the "
+        "last success and failure, run:");
     say(w->command, "hactl query -c \"TABLE pg_catalog.pg_stat_archiver\"");
     finish_of_server(f, w, NULL);
 }
@@ -371,7 +388,7 @@ say_bytes(struct draft *w, const struct outlook_disk *disk)
     const struct outlook_content *content = &disk->content;
 
     say(w->what,
-        "its %s disk has %s of %s free",
+        "the %s disk is running out of space: %s of %s is free",
         disk->room.name,
         size_of(disk->room.free_bytes).text,
         size_of(disk->room.total_bytes).text);
@@ -384,7 +401,9 @@ say_bytes(struct draft *w, const struct outlook_disk *disk)
             size_of(content->other_bytes).text);
     }
     say_time_left(w, disk->full_in_s);
-    say(w->to_do, "Enlarge the disk, or free space on it. Delete nothing in PGDATA by hand.");
+    say(w->to_do,
+        "Enlarge the disk, or free space on it. Never delete files in PostgreSQL's data directory "
+        "(PGDATA) manually.");
 }
 
 static void
@@ -392,13 +411,15 @@ say_inodes(struct draft *w, const struct outlook_disk *disk)
 {
     put_u64(w->facts, "free_inodes", disk->room.free_inodes);
     say(w->what,
-        "%sits %s disk has %" PRIu64 " of %" PRIu64 " inodes free, and each new file needs one",
+        "%sthe %s disk has only %" PRIu64 " of %" PRIu64
+        " inodes free, and each new file needs one",
         disk->lacks_bytes ? "; " : "",
         disk->room.name,
         disk->room.free_inodes,
         disk->room.total_inodes);
     say(w->to_do,
-        "%sRemove small files outside PGDATA from that disk; `du --inodes -x` finds them.",
+        "%sDelete files that you do not need from that disk, but none in PostgreSQL's data "
+        "directory (PGDATA). To find the directories with the most files, run `du --inodes -x`.",
         disk->lacks_bytes ? " " : "");
 }
 
@@ -417,7 +438,8 @@ add_disk(const struct finder *f, const struct outlook_disk *disk)
     }
     if (disk->lacks_bytes && f->picture->core->config.statement_reserve == 0) {
         say(w->to_do,
-            " With HA_STATEMENT_RESERVE=auto, a statement that does not fit fails alone.");
+            " If you set HA_STATEMENT_RESERVE=auto, a statement that would fill the disk fails "
+            "before it can stop all other writes.");
     }
     if (disk->lacks_inodes) {
         say_inodes(w, disk);

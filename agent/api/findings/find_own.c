@@ -41,8 +41,13 @@ find_no_inodes(const struct finder *f)
 {
     if (f->picture->is_leader && f->picture->core->health.host.has_no_inodes) {
         finding_advise(
-            finding_add(f, address_of(f), "the disk of %s has no inodes left", name_of(f)),
-            "Remove small files outside PGDATA from that disk; `du --inodes -x` finds them.",
+            finding_add(f,
+                        address_of(f),
+                        "the disk of %s has no inodes left, so PostgreSQL cannot create files",
+                        name_of(f)),
+            "Delete files that you do not need from that disk, but none in PostgreSQL's data "
+            "directory (PGDATA). To find the directories with the most files, run `du --inodes "
+            "-x`.",
             NULL);
     }
 }
@@ -62,7 +67,8 @@ find_certificate_problem(const struct finder *f)
 void
 find_audit_problem(const struct finder *f)
 {
-    add_problem(f, "Audit not written", f->picture->view->audit_problem, RULE_AUDIT_NOT_WRITTEN);
+    add_problem(
+        f, "Audit log not written", f->picture->view->audit_problem, RULE_AUDIT_NOT_WRITTEN);
 }
 
 void
@@ -74,15 +80,15 @@ find_site_lag(const struct finder *f)
         json_t *finding =
             finding_add(f,
                         address_of(f),
-                        "%s is %llu MB behind the other site",
+                        "%s is %llu MB behind the primary at the other site",
                         name_of(f),
                         (unsigned long long)((core->site.primary_lsn - core->pg.lsn) >> 20));
 
-        finding_advise(
-            finding,
-            "Nothing if that figure shrinks in `hactl status --watch`. Otherwise pause large "
-            "imports at the other site, or give the link between the sites more bandwidth.",
-            NULL);
+        finding_advise(finding,
+                       "Watch the lag with `hactl status --watch`. If it shrinks, no action is "
+                       "needed. Otherwise, pause large imports at the other site, or increase the "
+                       "network bandwidth between the sites.",
+                       NULL);
     }
 }
 
@@ -94,7 +100,7 @@ find_refused_setting(const struct finder *f)
     if (problem != NULL) {
         finding_advise(finding_add(f,
                                    address_of(f),
-                                   "Agent: %s leaves out a setting: %s (rule %d)",
+                                   "Agent: %s ignores one of its settings: %s (rule %d)",
                                    name_of(f),
                                    problem,
                                    RULE_SETTINGS_REFUSED),
@@ -114,13 +120,14 @@ find_undeclared(const struct finder *f)
         return;
     }
     for (size_t at = 0; n++ < UNDECLARED_MAX && document_next(problems, &at, &e);) {
-        json_t *finding = finding_add(f,
-                                      address_of(f),
-                                      "Not as declared: %s \"%s\": %s (rule %d)",
-                                      document_section_name(e.section),
-                                      e.name,
-                                      e.value,
-                                      RULE_NOT_AS_DECLARED);
+        json_t *finding = finding_add(
+            f,
+            address_of(f),
+            "Not as declared: Hawser cannot apply your definition of the %s \"%s\": %s (rule %d)",
+            document_section_name(e.section),
+            e.name,
+            e.value,
+            RULE_NOT_AS_DECLARED);
 
         finding_advise(finding, rule_to_do(RULE_NOT_AS_DECLARED), NULL);
     }
@@ -133,23 +140,28 @@ find_waiting_restart(const struct finder *f)
     const char *obstacle = f->picture->core->stop.obstacle;
 
     if (why != NULL) {
-        (void)finding_add(
-            f,
-            address_of(f),
-            "Restart waits: %s: %s. It follows by itself when that is cured. To force it, "
-            "which may stop the writes, type on %s: systemctl restart hawser-agent",
-            name_of(f),
-            why,
-            name_of(f));
+        (void)finding_add(f,
+                          address_of(f),
+                          "Restart waits: Hawser is delaying the restart of %s: %s. The restart "
+                          "happens automatically when that is fixed. To force it, which may stop "
+                          "writes, run this on %s: systemctl restart hawser-agent",
+                          name_of(f),
+                          why,
+                          name_of(f));
     }
     if (obstacle != NULL) {
-        json_t *finding = finding_add(
-            f, address_of(f), "Stop waits: %s: %s. It stops within a minute", name_of(f), obstacle);
+        json_t *finding = finding_add(f,
+                                      address_of(f),
+                                      "Stop waits: Hawser is delaying the shutdown of %s: %s. The "
+                                      "member stops within a minute in any case",
+                                      name_of(f),
+                                      obstacle);
 
-        finding_advise(finding,
-                       "Nothing: it stops by itself. Remove that obstacle if you can, as by "
-                       "starting a member that is away, or the stop may interrupt the writes.",
-                       NULL);
+        finding_advise(
+            finding,
+            "The member stops automatically, but that may interrupt writes. To avoid this, fix the "
+            "problem first if you can, for example by starting a member that is down.",
+            NULL);
     }
 }
 
@@ -162,9 +174,15 @@ find_open_backups(const struct finder *f)
     if (time != NULL) {
         (void)snprintf(command, sizeof command, "hactl backups close --node %s", address_of(f));
         finding_advise(
-            finding_add(f, address_of(f), "The backups are open on %s, at %s", name_of(f), time),
-            "Somebody has restored a temporary copy there, to read earlier data. It goes by itself "
-            "when nobody uses it. To remove it now, which leaves the backups as they are:",
+            finding_add(f,
+                        address_of(f),
+                        "%s holds a temporary copy of the database that was restored from the "
+                        "backups (point in time: %s)",
+                        name_of(f),
+                        time),
+            "An administrator restored this copy to read earlier data. Hawser removes it "
+            "automatically when it is no longer used. To remove it now, without affecting the "
+            "backups, run:",
             command);
     }
 }
@@ -176,11 +194,15 @@ find_refused_secret(const struct finder *f)
 
     if (fault != NULL) {
         finding_advise(
-            finding_add(
-                f, address_of(f), "Secrets: %s keeps its former ones: %s", name_of(f), fault),
-            "Correct that file, and send SIGHUP to that agent (on Debian: `systemctl reload "
-            "hawser-agent`). Compare it with the same file on another member. Do not restart that "
-            "agent before that.",
+            finding_add(f,
+                        address_of(f),
+                        "Secrets: %s rejected a changed secret file, and still uses the previous "
+                        "secrets: %s",
+                        name_of(f),
+                        fault),
+            "Do not restart that agent yet, because it would not start. Compare the file with the "
+            "same file on another member, and correct it. Then send the signal SIGHUP to the agent "
+            "(on Debian, run `systemctl reload hawser-agent`).",
             NULL);
     }
 }
@@ -199,13 +221,17 @@ find_rotation(const struct finder *f)
         }
     }
     if (names[0] != 0) {
-        finding_advise(
-            finding_add(
-                f, address_of(f), "Secrets: %s accepts two generations of:%s", name_of(f), names),
-            "Finish the rotation. On a Swarm, repeat `deploy/hawser rotate NAME` with that name. "
-            "Elsewhere, once all members and gateways use the new secret, remove its file that "
-            "ends in .other on each member, and send the agents SIGHUP.",
-            NULL);
+        finding_advise(finding_add(f,
+                                   address_of(f),
+                                   "Secrets: a rotation is unfinished, so %s accepts both the old "
+                                   "and the new value of:%s",
+                                   name_of(f),
+                                   names),
+                       "Finish the rotation. On a Swarm, run `deploy/hawser rotate NAME` again "
+                       "with the name of that secret. Without Swarm, wait until all members and "
+                       "gateways use the new secret. Then, on each member, remove the secret's "
+                       "file that ends in .other, and send the signal SIGHUP to the agent.",
+                       NULL);
     }
 }
 
@@ -215,17 +241,13 @@ find_failing_hook(const struct finder *f)
     const char *problem = f->picture->view->hooks.problem;
 
     if (problem != NULL) {
-        json_t *finding = finding_add(f,
-                                      address_of(f),
-                                      "Hook on %s (hactl log --postgres has its output): %s",
-                                      name_of(f),
-                                      problem);
+        json_t *finding = finding_add(f, address_of(f), "Hook on %s: %s", name_of(f), problem);
 
-        finding_advise(
-            finding,
-            "Repair your script in the directory HA_HOOKS, or the server at HA_WEBHOOK_URL, "
-            "whichever is named. The warning ends when it takes the next event.",
-            NULL);
+        finding_advise(finding,
+                       "To see the output, run `hactl log --postgres`. Fix your script in the "
+                       "directory HA_HOOKS or, for the webhook, the server at HA_WEBHOOK_URL. This "
+                       "warning ends when the next event is handled successfully.",
+                       NULL);
     }
 }
 
@@ -240,15 +262,16 @@ find_failing_receivers(const struct finder *f)
         if (get_text(receiver, "problem")[0] != 0) {
             json_t *finding = finding_add(f,
                                           address_of(f),
-                                          "Not delivered: %s cannot tell %s: %s",
+                                          "Not delivered: %s cannot send notifications to %s: %s",
                                           name_of(f),
                                           get_text(receiver, "name"),
                                           get_text(receiver, "problem"));
 
             finding_advise(finding,
-                           "Repair that receiver, or correct its URL in the file HA_NOTIFY_FILE "
-                           "(on a Swarm, in a new Docker secret that NOTIFY_SECRET in hawser.env "
-                           "names) and deploy. Then try it:",
+                           "Check that the notification service works, and that its URL in the "
+                           "file HA_NOTIFY_FILE is correct. If you change the URL, deploy again. "
+                           "On a Swarm, put it into a new Docker secret, and set NOTIFY_SECRET in "
+                           "hawser.env to that secret's name. To send a test notification, run:",
                            "hactl notify test");
             finding_set_item(finding, get_text(receiver, "name"));
         }
@@ -261,17 +284,18 @@ find_lost_log_lines(const struct finder *f)
     const uint64_t n = f->picture->view->log_lost;
 
     if (n > 0) {
-        json_t *finding =
-            finding_add(f,
-                        address_of(f),
-                        "%s has dropped %llu lines, because its output is read too slowly",
-                        name_of(f),
-                        (unsigned long long)n);
+        json_t *finding = finding_add(
+            f,
+            address_of(f),
+            "%s has dropped %llu log lines, because the program that collects its log is too slow",
+            name_of(f),
+            (unsigned long long)n);
 
-        finding_advise(finding,
-                       "Nothing if it happened once; the note stays until that agent restarts. "
-                       "Repair the logging there if the number grows: free a full disk (`df -h "
-                       "/var/log /var/lib/docker`), or start the server that Docker sends logs to.",
-                       NULL);
+        finding_advise(
+            finding,
+            "If this happened once, no action is needed; the note stays until that agent restarts. "
+            "If the number grows, check whether a disk is full (`df -h /var/log /var/lib/docker`), "
+            "and whether the server that receives Docker's logs is running.",
+            NULL);
     }
 }

@@ -3,6 +3,7 @@
  */
 #include <stdio.h>
 
+#include "agent/api/api_json.h"
 #include "agent/api/findings/finders.h"
 #include "agent/core/lease/short_lease.h"
 #include "agent/core/replication/rejoin.h"
@@ -10,7 +11,7 @@
 #include "agent/core/view/damage.h"
 #include "base/level.h"
 
-#define WORDS_MAX 200
+#define WORDS_MAX 400
 
 void
 find_sick_servers(const struct finder *f)
@@ -22,14 +23,15 @@ find_sick_servers(const struct finder *f)
                 finding_warn(f, m->address, RULE_NONE, "%s", health_text(m->status.health));
             const bool is_low = m->status.health == HEALTH_DISK_LOW;
 
-            finding_set_title(finding, "Sick");
+            finding_set_title(finding, "Unhealthy");
+            put_text(finding_facts(finding), "title", "Sick"); /* programs select by this value */
             finding_advise(
                 finding,
-                is_low ? "Make room on that machine's disk, or enlarge it. Remove nothing "
-                         "in PostgreSQL's directory."
-                       : "If the server hangs, type `hactl restart NODE`. Otherwise repair the "
-                         "data disk of that machine: enlarge it if it is full (`df -h`), mount it "
-                         "if it is gone, or replace it if `dmesg` shows errors.",
+                is_low ? "Free space on that machine's disk, or enlarge it. Never delete files in "
+                         "PostgreSQL's data directory manually."
+                       : "If PostgreSQL hangs, run `hactl restart NODE`. Otherwise, check the data "
+                         "disk of that machine: enlarge it if it is full (`df -h`), mount it if it "
+                         "is missing, or replace it if `dmesg` shows errors.",
                 NULL);
             finding_blame(finding, is_low ? FINDING_CLUSTER : NULL);
         }
@@ -51,9 +53,10 @@ find_stuck_processes(const struct finder *f)
             finding_set_title(finding, "Stuck");
             finding_advise(
                 finding,
-                "In `hactl log`, the line `stuck_process` names one. If its state is T, type `kill "
-                "-CONT PID` in that member's container, or on Debian its machine. Otherwise look "
-                "for disk errors there (`dmesg`), and restart the machine if it lasts.",
+                "To find the process, look for the line `stuck_process` in `hactl log`. If its "
+                "state is T (stopped), run `kill -CONT PID` in that member's container, or on "
+                "Debian on its machine. Otherwise, check that machine for disk errors (`dmesg`), "
+                "and restart the machine if the problem continues.",
                 NULL);
         }
         if (m->is_fresh && m->status.rule == RULE_KILL_HANGS) {
@@ -70,8 +73,11 @@ find_failing_rebuilds(const struct finder *f)
     EACH_MEMBER(m, f->picture)
     {
         if (m->is_fresh && m->status.rule == RULE_CANNOT_COPY) {
-            json_t *finding = finding_warn(
-                f, m->address, RULE_CANNOT_COPY, "%s (its log says how to fix it)", m->status.why);
+            json_t *finding = finding_warn(f,
+                                           m->address,
+                                           RULE_CANNOT_COPY,
+                                           "%s (the log of that member explains how to fix this)",
+                                           m->status.why);
 
             finding_set_title(finding, "Cannot be rebuilt");
         } else if (m->is_fresh && m->status.rule == RULE_COPY_FAILED) {
@@ -88,12 +94,12 @@ find_lost_wal(const struct finder *f)
     EACH_MEMBER(m, f->picture)
     {
         if (m->is_fresh && m->status.has_lost_wal) {
-            json_t *finding = finding_warn(
-                f,
-                m->address,
-                RULE_PRIMARY_LOST_WAL,
-                "its data lack WAL that it wrote as the primary; check its disk (rule %d)",
-                RULE_PRIMARY_LOST_WAL);
+            json_t *finding = finding_warn(f,
+                                           m->address,
+                                           RULE_PRIMARY_LOST_WAL,
+                                           "this server has lost changes (WAL) that it wrote while "
+                                           "it was the primary; check its disk (rule %d)",
+                                           RULE_PRIMARY_LOST_WAL);
 
             finding_set_title(finding, "WAL lost");
         }
@@ -106,13 +112,15 @@ find_disks_filled_by_slots(const struct finder *f)
     EACH_MEMBER(m, f->picture)
     {
         if (m->is_fresh && m->status.pg.filling_slots[0] != 0) {
-            json_t *finding = finding_warn(f,
-                                           m->address,
-                                           RULE_SLOTS_FILL_DISK,
-                                           "WAL for the slots %s keeps it from starting (rule %d); "
-                                           "enlarge the disk, or type: hactl " ADVICE_GIVE_UP_SLOTS,
-                                           m->status.pg.filling_slots,
-                                           RULE_SLOTS_FILL_DISK);
+            json_t *finding =
+                finding_warn(f,
+                             m->address,
+                             RULE_SLOTS_FILL_DISK,
+                             "PostgreSQL cannot start, because WAL kept for the replication slots "
+                             "%s has filled the disk (rule %d). Enlarge the disk, or discard those "
+                             "slots by running: hactl " ADVICE_GIVE_UP_SLOTS,
+                             m->status.pg.filling_slots,
+                             RULE_SLOTS_FILL_DISK);
 
             finding_set_title(finding, "Disk full");
         }
@@ -129,7 +137,8 @@ find_low_state_disks(const struct finder *f)
                 f,
                 m->address,
                 RULE_STATE_DISK_LOW,
-                "its agent ends when the disk of HA_STATE_DIR is full; free space there (rule %d)",
+                "the disk with the agent's state directory (HA_STATE_DIR) is nearly full. Free "
+                "space on it, or the agent and PostgreSQL will stop (rule %d)",
                 RULE_STATE_DISK_LOW);
 
             finding_set_title(finding, "State disk low");
@@ -144,18 +153,25 @@ say_healing(const struct picture_member *m, char out[WORDS_MAX])
     const uint8_t phase = m->status.heal;
 
     if (phase == HEAL_AWAITS_SOURCE) {
-        (void)snprintf(out, WORDS_MAX, "it is rebuilt when the primary has passed a scrub");
-    } else if (phase == HEAL_COPIES) {
-        (void)snprintf(out, WORDS_MAX, "it is being rebuilt");
-    } else {
         (void)snprintf(out,
                        WORDS_MAX,
-                       "%stype: hactl reinit %s",
-                       phase == HEAL_NOT_SPARED ? "commits depend on it; to rebuild it anyway, "
-                       : phase == HEAL_NO_ROOM  ? "no room for a second copy; to replace its data, "
-                       : phase == HEAL_FAILED   ? "a rebuild has not cured it; see its log, then "
-                                                : "",
-                       m->name);
+                       "Hawser will copy the data again from the primary, after checking the "
+                       "primary for corruption");
+    } else if (phase == HEAL_COPIES) {
+        (void)snprintf(out, WORDS_MAX, "Hawser is replacing the data with a new copy");
+    } else {
+        (void)snprintf(
+            out,
+            WORDS_MAX,
+            "%srun: hactl reinit %s",
+            phase == HEAL_NOT_SPARED ? "Commits depend on this standby, so Hawser does not rebuild "
+                                       "it automatically. To rebuild it anyway, "
+            : phase == HEAL_NO_ROOM  ? "There is not enough disk space for a second copy of the "
+                                       "data. To replace the data anyway, "
+            : phase == HEAL_FAILED
+                ? "Rebuilding this standby did not fix the problem. Read its log, and then "
+                : "To replace the data with a new copy, ",
+            m->name);
     }
 }
 
@@ -166,28 +182,33 @@ alert_of_damage(const struct finder *f, const struct picture_member *m)
     const struct picture *p = f->picture;
     const struct picture_member *head = p->leader != NULL ? p->leader : p->standby_leader;
     const struct member *to = sound_successor(p->core, false);
-    char repair[WORDS_MAX] = "it can be repaired when a sound member is the primary";
+    char repair[WORDS_MAX] =
+        "The data can be repaired when a member with intact data is the primary";
 
     if (head != NULL && !damage_is_known(&head->status.pg)) {
         say_healing(m, repair);
     } else if (head == m && to != NULL && damage_is_healed(p->core)) {
         (void)snprintf(repair,
                        sizeof repair,
-                       "type: hactl switchover %s",
+                       "To move the primary to a member with intact data, run: hactl switchover %s",
                        to->name[0] != 0 ? to->name : to->address);
     } else if (head == m && to != NULL) {
-        (void)snprintf(repair,
-                       sizeof repair,
-                       "type: hactl switchover %s, and then: hactl reinit %s",
-                       to->name[0] != 0 ? to->name : to->address,
-                       m->name);
+        (void)snprintf(
+            repair,
+            sizeof repair,
+            "To repair this, first run `hactl switchover %s`, and then run: hactl reinit %s",
+            to->name[0] != 0 ? to->name : to->address,
+            m->name);
     } else if (head != NULL && !damage_spares_a_member(p->core)) {
-        (void)snprintf(repair, sizeof repair, "no member is sound, so nothing is replaced");
+        (void)snprintf(
+            repair,
+            sizeof repair,
+            "No member is known to have intact data, so Hawser does not replace any data");
     }
     json_t *finding = finding_warn(f,
                                    m->address,
                                    RULE_DATA_DAMAGED,
-                                   "damaged data (rule %d): %s; %s",
+                                   "corrupted data was found (rule %d): %s. %s",
                                    RULE_DATA_DAMAGED,
                                    m->status.pg.damage,
                                    repair);
@@ -215,7 +236,8 @@ find_failed_scrubs(const struct finder *f)
             (void)finding_warn(f,
                                m->address,
                                RULE_SCRUB_FAILED,
-                               "its scrub was given up (rule %d): %s",
+                               "Hawser could not finish its background check for corrupted data "
+                               "(scrub) on this member (rule %d): %s",
                                RULE_SCRUB_FAILED,
                                m->status.pg.scrub.failure);
         }
@@ -231,15 +253,15 @@ find_lost_slots(const struct finder *f)
         const uint16_t rule = lost->are_given_up ? RULE_SLOTS_GIVEN_UP : RULE_SLOTS_LOST;
 
         if (find_is_comparable(f->picture, m) && lost->n > 0) {
-            (void)finding_warn(
-                f,
-                m->address,
-                rule,
-                lost->are_given_up
-                    ? "it has given up the replication slots %s to save its disk (rule %u)"
-                    : "it has lost the replication slots %s (rule %u)",
-                lost->names,
-                (unsigned)rule);
+            (void)finding_warn(f,
+                               m->address,
+                               rule,
+                               lost->are_given_up
+                                   ? "Hawser discarded the replication slots %s on this member, "
+                                     "because their WAL was about to fill the disk (rule %u)"
+                                   : "this member has lost the replication slots %s (rule %u)",
+                               lost->names,
+                               (unsigned)rule);
         }
     }
 }
@@ -264,16 +286,19 @@ find_diverged(const struct finder *f)
             f,
             m->address,
             rule,
-            "it %s %llu %s not in the cluster's history (rule %u); %s",
-            d->n_unsaved > 0 ? "cannot save all of" : "keeps",
+            "this member %s %llu %s missing from the current database (rule %u); %s",
+            d->n_unsaved > 0 ? "cannot completely save" : "has saved",
             (unsigned long long)d->n_commits,
             d->n_commits == 1 ? "commit that is" : "commits that are",
             (unsigned)rule,
-            is_harmless ? "no client was told of any, unless it had lowered synchronous_commit"
-                        : "whether a client was told of any is not known");
+            is_harmless ? "no client received a confirmation for these commits, unless it had "
+                          "lowered synchronous_commit"
+                        : "clients may have received a confirmation for these commits");
 
         if (is_harmless && d->n_unsaved == 0) {
-            finding_set_note(finding, "no commit that waited for a standby");
+            finding_set_note(
+                finding,
+                "nothing, except for commits of sessions that had lowered synchronous_commit");
         }
     }
 }
@@ -288,14 +313,18 @@ find_foreign_data(const struct finder *f)
 
         if (find_is_comparable(f->picture, m) && s->sysid != 0 && sysid != 0 && sysid != s->sysid &&
             sysid != s->upgrade.old_sysid) {
-            json_t *finding =
-                finding_warn(f, m->address, RULE_NONE, "its data belong to another cluster");
+            json_t *finding = finding_warn(
+                f,
+                m->address,
+                RULE_NONE,
+                "the data directory of this member belongs to a different PostgreSQL cluster");
 
             finding_advise(
                 finding,
-                "That machine has another database's volume: mount the right one. Or stop its "
-                "agent, move its PGDATA away (keep it), and start the agent, which then copies "
-                "this cluster's data. If `hactl explain NODE` says that it copies already, wait.",
+                "If `hactl explain NODE` shows that the member is already copying this cluster's "
+                "data, wait. If the wrong volume is mounted, mount the right one. Otherwise, stop "
+                "the agent, move its data directory (PGDATA) to a safe place, and start the agent "
+                "again. It then copies this cluster's data.",
                 NULL);
         }
     }
@@ -311,14 +340,16 @@ find_late_renewal(const struct finder *f)
             f,
             core->config.address,
             RULE_NONE,
-            "failover has slowed down: a renewal took %u ms, too long for HA_SHORT_LEASE_MS=%u",
+            "fast failover is temporarily off, so a failover would take longer: the primary needed "
+            "%u ms to contact the other members, which is too slow for HA_SHORT_LEASE_MS=%u",
             core->short_lease.late_ms,
             core->config.short_lease_ms);
 
-        finding_advise(finding,
-                       "Nothing, if this is rare. If it lasts, raise HA_SHORT_LEASE_MS to four "
-                       "times what the renewal took: `hactl settings set HA_SHORT_LEASE_MS=N`.",
-                       NULL);
+        finding_advise(
+            finding,
+            "If this is rare, no action is needed. If the warning stays, run `hactl settings set "
+            "HA_SHORT_LEASE_MS=N`, where N is four times the delay in this warning.",
+            NULL);
     }
 }
 
@@ -328,18 +359,19 @@ find_many_failovers(const struct finder *f)
     const struct core *core = f->picture->core;
 
     if (short_lease_doubt(core) == SHORT_LEASE_MANY_FAILOVERS) {
-        json_t *finding =
-            finding_warn(f,
-                         core->config.address,
-                         RULE_NONE,
-                         "failover has slowed down: there were %u failovers in %d minutes",
-                         short_lease_count_failovers(core),
-                         SHORT_LEASE_CALM_MINUTES);
+        json_t *finding = finding_warn(f,
+                                       core->config.address,
+                                       RULE_NONE,
+                                       "fast failover is temporarily off, so a failover would take "
+                                       "longer: there were %u failovers in %d minutes",
+                                       short_lease_count_failovers(core),
+                                       SHORT_LEASE_CALM_MINUTES);
 
         finding_advise(finding,
-                       "`hactl history` has the times: look for lost packets between the machines "
-                       "(`ping`), or for paused virtual machines. To sit out short gaps, at the "
-                       "price of slower failovers, type `hactl settings set HA_SHORT_LEASE_MS=0`.",
+                       "To see when the failovers happened, run `hactl history`. Check for packet "
+                       "loss between the machines (`ping`), and for paused virtual machines. To "
+                       "tolerate short interruptions, at the cost of slower failovers, run `hactl "
+                       "settings set HA_SHORT_LEASE_MS=0`.",
                        NULL);
     }
 }

@@ -2,6 +2,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/api/api_json.h"
@@ -39,6 +40,7 @@ finding_add(const struct finder *f, const char *address, const char *fmt, ...)
         address == NULL ? NULL : picture_member_at(f->picture, address);
     json_t *o = json_object();
     char text[TEXT_MAX];
+    char *line = NULL;
     va_list args;
 
     (void)snprintf(text,
@@ -52,9 +54,10 @@ finding_add(const struct finder *f, const char *address, const char *fmt, ...)
     put_text_or_null(o, "subject", m != NULL ? m->name : address);
     put_text_or_null(o, "address", address);
     va_start(args, fmt);
-    (void)vsnprintf(text, sizeof text, fmt, args);
+    REQUIRE(vasprintf(&line, fmt, args) >= 0, "there is memory");
     va_end(args);
-    (void)json_object_set_new(o, "text", lenient_string(text));
+    (void)json_object_set_new(o, "text", lenient_string(line));
+    free(line);
     (void)snprintf(text, sizeof text, "At risk: %s", kind->risk);
     put_text(o, "risk", text);
     put_text(o, "see", kind->see);
@@ -86,18 +89,19 @@ finding_warn(const struct finder *f, const char *address, uint16_t rule, const c
 {
     const struct picture_member *m = picture_member_at(f->picture, address);
     json_t *facts = json_object();
-    char what[TEXT_MAX];
+    char *what = NULL;
     va_list args;
 
     va_start(args, fmt);
-    (void)vsnprintf(what, sizeof what, fmt, args);
+    REQUIRE(vasprintf(&what, fmt, args) >= 0, "there is memory");
     va_end(args);
     api_put_cause(facts, "what", f->picture, what);
+    free(what);
     json_t *finding =
         finding_add(f, address, "%s: %s", m != NULL ? m->name : address, get_text(facts, "what"));
 
     (void)json_object_set_new(finding, "facts", facts);
-    finding_advise(finding, "Nothing: it ends by itself.", NULL);
+    finding_advise(finding, "No action is needed. This ends automatically.", NULL);
     finding_set_rule(finding, rule);
     finding_set_label(finding);
     return finding;

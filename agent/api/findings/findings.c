@@ -353,7 +353,10 @@ findings_put_metrics(struct metrics_page *page, const struct picture *p, const j
         put_label(labels, sizeof labels, "state", state_of(p, finding));
         put_int(counts, labels, get_int(counts, labels) + 1);
     }
-    metrics_head(page, "hawser_finding", "gauge", "Findings that hold, by code and member.");
+    metrics_head(page,
+                 "hawser_finding",
+                 "gauge",
+                 "Number of current findings (detected problems), by code and member.");
     json_object_foreach(counts, key, count)
     {
         metrics_sample(page, "hawser_finding", key, (uint64_t)json_integer_value(count));

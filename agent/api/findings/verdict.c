@@ -74,16 +74,16 @@ put_stop(json_t *o, const struct picture *p, const json_t *finding)
     put_head(o, "fail", "bad", kind->stops_writes);
     if (s->cluster_id == 0) {
         put_head(o, "fail", "warn", "No cluster yet");
-        say(o, "text", "The members have not founded it yet.");
+        say(o, "text", "The members have not created the cluster yet.");
     } else if (s->handover != 0 && json_is_true(json_object_get(finding, "is_planned"))) {
         put_head(o, "fail", "busy", "Switching over");
         say(o,
             "text",
-            "%s hands over to %s; writes stop for a moment.",
+            "The primary is moving from %s to %s. Writes stop for a moment.",
             name_of(p, s->holder),
             name_of(p, s->handover));
     } else if (kind->problem == PROBLEM_NO_MAJORITY) {
-        say(o, "text", "%s sees no server that accepts writes.", p->core->config.name);
+        say(o, "text", "%s cannot find a server that accepts writes.", p->core->config.name);
     } else if (kind->problem == PROBLEM_NO_PRIMARY || p->leader == NULL) {
         say(o, "text", "No server accepts writes.");
     } else {
@@ -91,7 +91,7 @@ put_stop(json_t *o, const struct picture *p, const json_t *finding)
     }
 }
 
-/* ", and 2 of 2 gateways lead to it", or "" where none is expected. */
+/* ", reachable through 2 of 2 gateways", or "" where none is expected. */
 static void
 say_gateways(const struct picture *p, char *out, size_t size)
 {
@@ -106,7 +106,8 @@ say_gateways(const struct picture *p, char *out, size_t size)
             GATEWAY_WAY_WORKS;
     }
     if (n > 0) {
-        (void)snprintf(out, size, "; gateways that lead to it: %zu of %zu", n_working, n);
+        (void)snprintf(
+            out, size, ", reachable through %zu of %zu gateway%s", n_working, n, n == 1 ? "" : "s");
     }
 }
 
@@ -116,7 +117,7 @@ put_serving(json_t *o, const struct picture *p, const struct weights *w)
     const char *level = w->worst > SEVERITY_NOTE || w->is_unready ? "warn" : "good";
     const char *name = p->leader->name;
     size_t n = 0;
-    char gateways[64];
+    char gateways[96];
 
     for (size_t i = 0; i < p->n; i++) {
         n += p->members[i].is_fresh && p->members[i].status.pg.is_streaming;
@@ -141,7 +142,7 @@ put_serving(json_t *o, const struct picture *p, const struct weights *w)
             "%s accepts writes, and %zu %s.",
             name,
             n,
-            n == 1 ? "standby streams" : "standbys stream");
+            n == 1 ? "standby is replicating from it" : "standbys are replicating from it");
     }
 }
 
@@ -159,8 +160,8 @@ say_commits(json_t *o, const struct picture *p)
         say(o,
             "commits",
             "%s (HA_SYNC=%s%s)",
-            is_held ? "none is lost with the primary's machine"
-                    : "the newest ones can be lost with the primary's machine",
+            is_held ? "safe if the primary fails, because a standby also stores them"
+                    : "the most recent commits can be lost if the primary's machine fails",
             sync_mode_text(s->declaration.sync),
             sync_is_suspended(s) ? " is suspended" : "");
     }
@@ -176,19 +177,23 @@ say_backup(json_t *o, const struct picture *p)
     const int64_t hours = ((int64_t)(p->wall_ms / 1000) - drilled_s) / 3600;
 
     if (record.repository == 0) {
-        say(o, "backup", "none, because HA_BACKUP is not set");
+        say(o,
+            "backup",
+            "none, because backups are not configured. To enable them, set HA_BACKUP.");
     } else if (drilled_s == 0 && backup_topic_of(record.job.kind) == TOPIC_DRILL) {
-        say(o, "backup", "none yet; a drill is under way");
+        say(o, "backup", "none has succeeded yet, but a test restore is running");
     } else if (drilled_s == 0) {
-        say(o, "backup", "none yet; type: hactl backups drill");
+        say(o, "backup", "none has succeeded yet. To test the backups, run `hactl backups drill`.");
     } else if (hours < 1) {
-        say(o, "backup", "restored in a drill within the last hour");
+        say(o, "backup", "the last successful test restore was less than an hour ago");
     } else {
         say(o,
             "backup",
-            "restored in a drill %lld %s ago",
+            "the last successful test restore was %lld %s ago",
             (long long)(hours < 48 ? hours : hours / 24),
-            hours < 48 ? "h" : "days");
+            hours == 1   ? "hour"
+            : hours < 48 ? "hours"
+                         : "days");
     }
 }
 
@@ -198,14 +203,22 @@ say_told(json_t *o, const struct picture *p)
     json_t *receivers = api_receivers_json(p);
     const bool has_hooks = p->view->board != NULL && p->view->board->has_hooks;
 
-    say(o, "told", "%s", json_array_size(receivers) == 0 ? "nobody is told of findings" : "");
+    say(o,
+        "told",
+        "%s",
+        json_array_size(receivers) == 0
+            ? "not configured, so Hawser cannot alert you. See docs/guide/notifications.md"
+            : "");
     for (size_t i = 0; i < json_array_size(receivers); i++) {
         const char *name = get_text(json_array_get(receivers, i), "name");
 
         say(o, "told", "%s%s%s", get_text(o, "told"), i == 0 ? "" : ", ", name);
     }
     if (has_hooks && json_array_size(receivers) == 0) {
-        say(o, "told", "hooks or a webhook get events, but not findings (HA_EVENTS)");
+        say(o,
+            "told",
+            "your hooks or webhook receive events such as a failover, but not warnings. To send "
+            "them warnings too, set HA_EVENTS=all.");
     }
     json_decref(receivers);
 }
@@ -224,8 +237,15 @@ verdict_json(const struct picture *p, const json_t *findings)
         const char *name = p->standby_leader != NULL ? p->standby_leader->name : "?";
 
         put_head(o, "elsewhere", w.worst > SEVERITY_NOTE ? "warn" : "good", "Standby cluster");
-        say(o, "text", "%s follows the other site; no server here accepts writes.", name);
-        say(o, "line", "No writes here: %s follows the other site", name);
+        say(o,
+            "text",
+            "%s replicates from the cluster at the other site. No server at this site accepts "
+            "writes.",
+            name);
+        say(o,
+            "line",
+            "No writes here: this is a standby cluster, and %s replicates from the other site",
+            name);
     }
     say_commits(o, p);
     say_backup(o, p);

@@ -77,7 +77,8 @@ warnings_put_metrics(struct metrics_page *page, const struct picture *p)
     json_t *findings = findings_seen_here(p);
     uint64_t n_others = 0;
 
-    metrics_head(page, "hawser_warnings", "gauge", "Warnings about disks and vacuum, by code.");
+    metrics_head(
+        page, "hawser_warnings", "gauge", "Number of warnings about disks and vacuum, by code.");
     for (size_t i = 0; i < N_FINDING_KINDS; i++) {
         const uint64_t n = count_drift(findings, &FINDING_KINDS[i]);
         char labels[HA_NAME_MAX];
@@ -89,6 +90,10 @@ warnings_put_metrics(struct metrics_page *page, const struct picture *p)
             n_others += n;
         }
     }
-    metrics_gauge(page, "hawser_drift", "Lines of drift in this agent's status.", n_others);
+    metrics_gauge(page,
+                  "hawser_drift",
+                  "Number of warnings in this agent's status (the list drift), apart from those "
+                  "that hawser_warnings counts.",
+                  n_others);
     json_decref(findings);
 }
