@@ -178,16 +178,27 @@ backup_put_metrics(struct metrics_page *page, const struct api_view *view)
         failures[i] = (uint64_t)r.results[i].n_failures;
         good[i] = (uint64_t)r.results[i].good_s;
     }
-    metrics_gauge(page, "hawser_backup_enabled", "1 with HA_BACKUP.", r.repository != 0);
-    metrics_gauge(
-        page, "hawser_backup_running", "1 during a backup or a check.", r.job.kind != BACKUP_NONE);
+    metrics_gauge(page,
+                  "hawser_backup_enabled",
+                  "1 if backups are configured with HA_BACKUP.",
+                  r.repository != 0);
+    metrics_gauge(page,
+                  "hawser_backup_running",
+                  "1 while a backup, a verification or a test restore is running.",
+                  r.job.kind != BACKUP_NONE);
     metrics_gauge(page,
                   "hawser_backup_overdue",
                   "1 if the last good backup is older than HA_BACKUP_MAX_AGE.",
                   is_overdue(&r, view));
-    metrics_head(page, FAILURES, "gauge", "Failed attempts since the last good one.");
+    metrics_head(page,
+                 FAILURES,
+                 "gauge",
+                 "Failed attempts since the last successful one, by kind of backup job.");
     put_topics(page, FAILURES, failures);
-    metrics_head(page, GOOD, "gauge", "When the last good one began; 0 if there was none.");
+    metrics_head(page,
+                 GOOD,
+                 "gauge",
+                 "Start time of the last successful backup job of each kind; 0 if there was none.");
     put_topics(page, GOOD, good);
 }
 

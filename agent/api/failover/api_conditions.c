@@ -46,16 +46,16 @@ conditions_read(const json_t *object, struct restart_conditions *out, struct err
     }
     if (role == NULL ||
         (role[0] != '\0' && strcmp(role, "primary") != 0 && strcmp(role, "replica") != 0)) {
-        return err_set(err, HA_EINVAL, "role: allowed are primary and replica");
+        return err_set(err, HA_EINVAL, "role must be primary or replica");
     }
     if (version == NULL || (version[0] != '\0' && conditions_version(version) == 0)) {
-        return err_set(err, HA_EINVAL, "postgres_version: allowed is a version such as 15.4");
+        return err_set(err, HA_EINVAL, "postgres_version must be a version such as 15.4");
     }
     /* Patroni's own tests send the text "True". */
     out->is_pending =
         json_is_true(pending) || (pending_text != NULL && strcmp(pending_text, "True") == 0);
     if (!out->is_pending && pending != NULL && !json_is_false(pending) && !json_is_null(pending)) {
-        return err_set(err, HA_EINVAL, "restart_pending: allowed is true or false");
+        return err_set(err, HA_EINVAL, "restart_pending must be true or false");
     }
     (void)snprintf(out->role, sizeof out->role, "%s", role);
     (void)snprintf(out->version, sizeof out->version, "%s", version);

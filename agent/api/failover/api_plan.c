@@ -32,8 +32,8 @@ parse_plan(const struct api_view *view,
         api_answer_error(
             refusal,
             400,
-            "wanted: {\"request\": \"declare\", \"pause\" or \"resume\"}, and what that "
-            "request takes: {\"primary\": \"IP address\"}");
+            "the request body must be {\"request\": \"declare\", \"pause\" or \"resume\"}, with "
+            "the arguments of that request, such as {\"primary\": \"IP address\"}");
         json_decref(body);
         return false;
     }
@@ -95,9 +95,10 @@ api_plan(const struct api_view *view, const struct http_request *request, struct
     (void)reason_set(&err,
                      rc,
                      rc == HA_ENOTLEADER && leader == NULL ? REASON_NO_MAJORITY : REASON_NONE,
-                     rc != HA_ENOTLEADER ? "the cluster would refuse it"
-                     : leader == NULL    ? "no agent leads Raft at the moment"
-                                         : "the agent that leads Raft judges, and that is %s",
+                     rc != HA_ENOTLEADER ? "the cluster would refuse this request"
+                     : leader == NULL
+                         ? "the agents have not elected a Raft leader, so no plan can be made now"
+                         : "only the Raft leader can make a plan; send this request to %s",
                      leader == NULL ? "" : leader->address);
     api_reply(&err, out);
 }

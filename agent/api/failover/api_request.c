@@ -57,8 +57,8 @@ parse_declare(const struct api_view *view,
         (number != NULL && (!json_is_integer(number) || json_integer_value(number) < 0))) {
         api_answer_error(refusal,
                          400,
-                         "wanted: {\"primary\": \"IP address\", \"number\": 0 or more, "
-                         "\"anew\": true or false, \"planned\": true or false}");
+                         "the request body must be {\"primary\": \"IP address\", \"number\": 0 or "
+                         "more, \"anew\": true or false, \"planned\": true or false}");
         return false;
     }
     memset(out->request.primary, 0, sizeof out->request.primary);
@@ -79,9 +79,9 @@ parse_declare(const struct api_view *view,
                                        : REASON_NO_DATABASE,
             m == NULL ? "%s is not a member of this cluster"
             : m->kind == MEMBER_READER
-                ? "%s is a reader: first move it from READER_IPS to REPLICAS_IP, or use "
-                  "hactl members add"
-                : "%s is a witness: it has no database",
+                ? "%s is a reader (a standby without a vote), so it cannot become the primary; "
+                  "first move it from READER_IPS to REPLICAS_IP, or use hactl members add"
+                : "%s is a witness and has no database, so it cannot become the primary",
             out->request.primary);
         return false;
     }
@@ -101,8 +101,10 @@ parse_recover(const json_t *body, struct event *out, struct api_answer *refusal)
 
     if (!has_only(body, keys) || !json_is_array(dead) || n == 0 || n > HA_VOTERS_MAX ||
         (failover != NULL && !json_is_boolean(failover))) {
-        api_answer_error(
-            refusal, 400, "wanted: {\"dead\": [\"IP address\", ...], \"failover\": true or false}");
+        api_answer_error(refusal,
+                         400,
+                         "the request body must be {\"dead\": [\"IP address\", ...], \"failover\": "
+                         "true or false}");
         return false;
     }
     for (size_t i = 0; i < n; i++) {
@@ -124,7 +126,7 @@ parse_accept(const json_t *body, struct event *out, struct api_answer *refusal)
     const json_t *force = json_object_get(body, "force");
 
     if (json_object_size(body) != 1 || !json_is_boolean(force)) {
-        api_answer_error(refusal, 400, "wanted: {\"force\": true or false}");
+        api_answer_error(refusal, 400, "the request body must be {\"force\": true or false}");
         return false;
     }
     out->request.is_forced = json_is_true(force);
@@ -137,7 +139,7 @@ parse_address(const json_t *body, struct event *out, struct api_answer *refusal)
     const char *address = json_string_value(json_object_get(body, "address"));
 
     if (json_object_size(body) != 1 || address == NULL) {
-        api_answer_error(refusal, 400, "wanted: {\"address\": \"IP address\"}");
+        api_answer_error(refusal, 400, "the request body must be {\"address\": \"IP address\"}");
         return false;
     }
     if (!address_normalise(address, out->request.address)) {
@@ -193,9 +195,10 @@ api_parse_request(const struct api_view *view,
         }
     }
     if (out->request.type == 0 || request->method != HTTP_METHOD_POST) {
-        api_answer_error(refusal,
-                         out->request.type == 0 ? 404 : 405,
-                         "no such request; allowed: POST to a path of docs/reference/http-api.md");
+        api_answer_error(
+            refusal,
+            out->request.type == 0 ? 404 : 405,
+            "unknown request; docs/reference/http-api.md lists the paths that accept POST");
         return false;
     }
     body = api_request_object(request);

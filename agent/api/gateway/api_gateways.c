@@ -41,7 +41,10 @@ node_json(const struct gateways_view *all, const struct gateway_facts *view, uin
     put_text(o, "want", picture_want_text(want));
     put_bool(o, "is_right", gateway_node_is_right(node, want));
     if (is_fit && want == GATEWAY_WANT_AWAY) {
-        put_text(o, "why", view->read_port != 0 ? "serves the read port" : "unused: no read port");
+        put_text(o,
+                 "why",
+                 view->read_port != 0 ? "receives the connections of the read port"
+                                      : "unused, because the gateway has no read port");
     }
     return o;
 }

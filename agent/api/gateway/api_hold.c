@@ -6,7 +6,7 @@
 #include "agent/api/api_json.h"
 
 #define NAME_BYTES "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._:-"
-#define NAME_ALLOWED "1 to 63 of letters, digits and ._:-"
+#define NAME_ALLOWED "1 to 63 letters, digits or ._:-"
 
 static const char *
 state_text(const struct hold *hold, const struct pooler *p)
@@ -113,7 +113,8 @@ api_hold_parse_name(const struct http_request *request,
     memset(out, 0, POOLER_NAME_MAX);
     if (is_given &&
         !(http_query_get(request->query, "gateway", out, POOLER_NAME_MAX) && is_name(out))) {
-        api_answer_error(refusal, 400, "gateway: not a name; allowed: " NAME_ALLOWED);
+        api_answer_error(
+            refusal, 400, "the parameter \"gateway\" is not a valid name; allowed: " NAME_ALLOWED);
         return false;
     }
     return true;
@@ -149,7 +150,7 @@ api_hold_parse_word(const struct http_request *request,
     } else {
         api_answer_error(refusal,
                          400,
-                         "wanted: {\"gateway\": \"" NAME_ALLOWED
+                         "the request body must be {\"gateway\": \"" NAME_ALLOWED
                          "\", \"id\": 1 or more, \"is_quiet\": true or false}");
     }
     json_decref(body);

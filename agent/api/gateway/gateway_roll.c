@@ -223,9 +223,9 @@ const char *
 gateway_roll_why(const struct gateway_entry *g, struct mono now)
 {
     return g->has_left                         ? "it was stopped"
-           : gateway_roll_has_vanished(g, now) ? "it has vanished"
+           : gateway_roll_has_vanished(g, now) ? "it has stopped reporting to the Hawser agents"
            : g->why[0] != 0                    ? g->why
-           : g->awaits_name ? "Docker has not entered it under the service's name yet"
+           : g->awaits_name ? "Docker has not registered it under the service's name yet"
                             : "it has not reached the new primary yet";
 }
 
@@ -293,7 +293,8 @@ gateway_roll_status_json(const struct gateway_roll *roll,
                          struct gateway_primary primary,
                          struct mono now)
 {
-    const char *good = primary.since.ms != 0 ? "it leads to the primary" : "it answers";
+    const char *good =
+        primary.since.ms != 0 ? "it routes connections to the primary" : "it is responding";
     json_t *list = json_array();
 
     for (const struct gateway_entry *g = roll->at; g < roll->at + roll->n; g++) {

@@ -120,14 +120,14 @@ put_disk_metrics(struct metrics_page *page, const struct outlook *outlook)
 {
     const struct outlook_disk *end = outlook->disks + outlook->n_disks;
 
-    metrics_head(page, "hawser_disk_free_bytes", "gauge", "Free space, by disk.");
+    metrics_head(page, "hawser_disk_free_bytes", "gauge", "Free disk space, by disk.");
     for (const struct outlook_disk *d = outlook->disks; d < end; d++) {
         sample(page, "hawser_disk_free_bytes", "disk", d->room.name, d->room.free_bytes);
     }
     metrics_head(page,
                  "hawser_disk_full_in_seconds",
                  "gauge",
-                 "Time left, by disk, while it fills steadily.");
+                 "Estimated time until the disk is full, for each disk that is filling steadily.");
     for (const struct outlook_disk *d = outlook->disks; d < end; d++) {
         if (d->full_in_s != 0) {
             sample(page, "hawser_disk_full_in_seconds", "disk", d->room.name, d->full_in_s);
@@ -152,28 +152,33 @@ put_disk_metrics(struct metrics_page *page, const struct outlook *outlook)
 static void
 put_server_metrics(struct metrics_page *page, const struct outlook_server *server)
 {
-    metrics_gauge(
-        page, "hawser_xid_age", "Age of the oldest database in transactions.", server->xids.age);
+    metrics_gauge(page,
+                  "hawser_xid_age",
+                  "Age of the oldest unfrozen transaction ID in any database.",
+                  server->xids.age);
     metrics_gauge(page,
                   "hawser_multixact_age",
-                  "Age of the oldest database in multixacts.",
+                  "Age of the oldest unfrozen multixact ID in any database.",
                   server->multixacts.age);
     if (!server->is_primary) {
         return;
     }
     metrics_head(
-        page, "hawser_xmin_age", "gauge", "Age of the primary's oldest xmin, by kind of holder.");
+        page,
+        "hawser_xmin_age",
+        "gauge",
+        "Age of the oldest transaction ID that blocks vacuum on the primary, by kind of holder.");
     for (size_t i = 0; i < OUTLOOK_HOLDER_KINDS; i++) {
         sample(page, "hawser_xmin_age", "holder", HOLDERS[i], server->holders[i].age);
     }
     metrics_gauge(page,
                   "hawser_unarchived_bytes",
-                  "WAL that waits for the archive.",
+                  "WAL that has not been archived yet.",
                   server->unarchived.bytes);
     metrics_head(page,
                  "hawser_user_slot_bytes",
                  "gauge",
-                 "WAL that the largest slots of users keep, by slot.");
+                 "WAL kept for your largest replication slots, by slot.");
     for (size_t i = 0; i < server->n_slots; i++) {
         sample(
             page, "hawser_user_slot_bytes", "slot", server->slots[i].name, server->slots[i].bytes);

@@ -30,7 +30,7 @@ api_ca(const struct http_keys *keys,
 
     if (key != NULL && (!http_query_get(query, "nonce", nonce, sizeof nonce) ||
                         strspn(nonce, "0123456789abcdef") != sizeof nonce - 1)) {
-        api_answer_error(out, 400, "nonce: allowed are 32 hexadecimal digits in lower case");
+        api_answer_error(out, 400, "nonce must be 32 lowercase hexadecimal digits");
         return;
     }
     json_t *o = json_object();

@@ -19,7 +19,10 @@ api_certificate(const struct trust_keeper *keeper,
     struct err err = {0};
 
     if (json_unpack(body, "{s:s,s:s}", "public_key", &public_key, "names", &names) != 0) {
-        api_answer_error(out, 400, "allowed: an object with the texts public_key and names");
+        api_answer_error(
+            out,
+            400,
+            "the request body must be a JSON object with the strings public_key and names");
     } else if (trust_keeper_issue_gateway(keeper, public_key, names, now, &cert, &err) != HA_OK) {
         api_reply(&err, out);
     } else {

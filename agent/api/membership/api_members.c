@@ -44,7 +44,8 @@ add_member(
     const struct member *m = state_member_at(s, spec.address);
 
     if (declaration_lists(d, spec.address)) {
-        return err_set(err, HA_EINVAL, "%s is listed twice; allowed: once", spec.address);
+        return err_set(
+            err, HA_EINVAL, "%s is listed twice; list each address only once", spec.address);
     }
     if (m != NULL && kind_has_database(m->kind) != kind_has_database(kind)) {
         return err_set(err,
@@ -53,7 +54,7 @@ add_member(
                        spec.address);
     }
     if (d->n_members == HA_MEMBERS_MAX) {
-        return err_set(err, HA_EINVAL, "too many members; allowed: %d", HA_MEMBERS_MAX);
+        return err_set(err, HA_EINVAL, "too many members; the maximum is %d", HA_MEMBERS_MAX);
     }
     d->members[d->n_members++] = spec;
     return HA_OK;
@@ -95,22 +96,24 @@ api_members_parse(const struct state *state,
     struct err err = {0};
 
     if (!has_form(body)) {
-        api_answer_error(refusal,
-                         400,
-                         "wanted: {\"primary\": \"IP address\", \"databases\": [...], "
-                         "\"witnesses\": [...], \"readers\": [...]}, and a \"generation\" or a "
-                         "\"number\"");
+        api_answer_error(
+            refusal,
+            400,
+            "the request body must be {\"primary\": \"IP address\", \"databases\": [...], "
+            "\"witnesses\": [...], \"readers\": [...]}, and a \"generation\" or a \"number\"");
         return false;
     }
     if (state->cluster_id == 0) {
-        api_answer_refuse(refusal, 503, REASON_NO_CLUSTER, "this agent belongs to no cluster yet");
+        api_answer_refuse(
+            refusal, 503, REASON_NO_CLUSTER, "this agent has not joined a cluster yet");
         return false;
     }
     if (state->level < LEVEL_POSITION) {
-        api_answer_refuse(refusal,
-                          409,
-                          REASON_LEVEL_TOO_LOW,
-                          "it needs level 6: finish the update (hactl level)");
+        api_answer_refuse(
+            refusal,
+            409,
+            REASON_LEVEL_TOO_LOW,
+            "this request needs protocol version 6; finish updating all members (see hactl level)");
         return false;
     }
     if (read_list(state, body, &out->request.list, &err) != HA_OK) {

@@ -54,6 +54,6 @@ move_order_parse(const char *text, size_t len, struct move_order *out, struct er
     return is_good ? HA_OK
                    : err_set(err,
                              HA_EINVAL,
-                             "allowed: an object with \"id\" alone, or also with \"source\", "
-                             "\"start\", \"term\" and \"members\"");
+                             "the request body must be a JSON object with \"id\" alone, or also "
+                             "with \"source\", \"start\", \"term\" and \"members\"");
 }

@@ -42,10 +42,10 @@ put_readers(struct metrics_page *page, const struct picture *p)
         n_fresh += m->kind == MEMBER_READER && m->is_fresh;
         is_watching = is_watching && !m->is_unwatched;
     }
-    metrics_gauge(page, "hawser_readers", "Members without a vote.", n);
+    metrics_gauge(page, "hawser_readers", "Number of readers (standbys that do not vote).", n);
     metrics_gauge(page,
                   "hawser_is_reader",
-                  "1 if this node has no vote.",
+                  "1 if this node is a reader (a standby that does not vote).",
                   p->self != NULL && p->self->kind == MEMBER_READER);
     if (is_watching) {
         metrics_gauge(
@@ -60,12 +60,14 @@ put_mile(struct metrics_page *page, const struct state *s)
 
     metrics_gauge(page,
                   "hawser_last_mile_carried_bytes",
-                  "WAL that the newest primary got from the disk of the one before.",
+                  "WAL that the current primary copied from the disk of the previous primary "
+                  "during the failover.",
                   row == NULL ? 0 : row->mile.carried_bytes);
-    metrics_gauge(page,
-                  "hawser_last_mile_left_bytes",
-                  "WAL on that disk that the newest primary is known to lack.",
-                  row == NULL ? 0 : reign_left_bytes(row));
+    metrics_gauge(
+        page,
+        "hawser_last_mile_left_bytes",
+        "WAL on the disk of the previous primary that the current primary is known to lack.",
+        row == NULL ? 0 : reign_left_bytes(row));
 }
 
 static void
@@ -93,33 +95,45 @@ put_cluster(struct metrics_page *page, const struct picture *p)
                    sync_mode_text(s->declaration.sync));
     metrics_head(page, "hawser_info", "gauge", "Version of the agent, HA_FAILOVER and HA_SYNC.");
     metrics_sample(page, "hawser_info", labels, 1);
-    metrics_gauge(page, "hawser_level", "Level of the protocol that is in force.", s->level);
-    metrics_gauge(page, "hawser_reign", "Number of the newest reign.", s->reign);
+    metrics_gauge(
+        page, "hawser_level", "Protocol version that the agents currently use.", s->level);
+    metrics_gauge(
+        page, "hawser_reign", "Counter that increases each time a primary is appointed.", s->reign);
     metrics_gauge(page, "hawser_switchover_running", "1 during a switchover.", s->handover != 0);
-    metrics_gauge(
-        page, "hawser_declaration_generation", "Generation of the declaration.", s->generation);
-    metrics_gauge(
-        page, "hawser_document_version", "Version of the declared settings.", s->document_version);
+    metrics_gauge(page,
+                  "hawser_declaration_generation",
+                  "Version of the cluster's configuration (the chosen primary, the members and the "
+                  "failover policy).",
+                  s->generation);
+    metrics_gauge(page,
+                  "hawser_document_version",
+                  "Version of the settings that are stored in the cluster.",
+                  s->document_version);
     metrics_gauge(page,
                   "hawser_schedules_waiting",
                   "Scheduled switchovers and restarts that have not begun.",
                   schedule_count(p, SCHEDULE_WAITING));
     metrics_gauge(page,
                   "hawser_schedules_missed",
-                  "Scheduled switchovers and restarts that have not happened.",
+                  "Scheduled switchovers and restarts that were missed.",
                   schedule_count(p, SCHEDULE_MISSED));
     metrics_gauge(page, "hawser_members", "Members of the cluster.", n_voters);
     metrics_gauge(
         page, "hawser_members_heard", "Members that sent their status recently.", n_fresh);
-    metrics_gauge(page, "hawser_rule", "Rule that this member follows now.", core->rule);
+    metrics_gauge(page,
+                  "hawser_rule",
+                  "Number of the rule that this member currently follows; see hactl explain.",
+                  core->rule);
     metrics_gauge(page,
                   "hawser_governor_rule",
-                  "Rule of the governor, 0 unless this node leads Raft.",
+                  "Number of the rule by which the Raft leader chooses the primary; 0 unless this "
+                  "node is the Raft leader.",
                   core->raft.is_ready ? core->governor_rule : 0);
-    metrics_counter(page,
-                    "hawser_messages_unknown_total",
-                    "Messages of other agents that only their later version knows: ignored.",
-                    n_unknown);
+    metrics_counter(
+        page,
+        "hawser_messages_unknown_total",
+        "Messages from agents of a newer version that this agent did not understand and ignored.",
+        n_unknown);
     put_readers(page, p);
     put_mile(page, s);
 }
@@ -132,40 +146,46 @@ put_lease(struct metrics_page *page, const struct picture *p, const struct api_f
     int64_t margin_ms = 0;
 
     /* Alerts compare the margin with this length. */
-    metrics_seconds(page,
-                    "hawser_lease_length_seconds",
-                    "HA_LEASE_MS as it is in force, or HA_SHORT_LEASE_MS.",
-                    us_of(short_lease_is_in_force(core) ? core->config.short_lease_ms
-                                                        : core->state.declaration.lease_ms));
-    metrics_gauge(page,
-                  "hawser_short_lease_suspended",
-                  "1 while the primary asks for whole leases, after late renewals or failovers.",
-                  short_lease_doubt(core) != SHORT_LEASE_NO_DOUBT);
+    metrics_seconds(
+        page,
+        "hawser_lease_length_seconds",
+        "Length of the primary's lease that is in effect: HA_LEASE_MS or HA_SHORT_LEASE_MS.",
+        us_of(short_lease_is_in_force(core) ? core->config.short_lease_ms
+                                            : core->state.declaration.lease_ms));
+    metrics_gauge(
+        page,
+        "hawser_short_lease_suspended",
+        "1 while fast failover is temporarily off, after late lease renewals or many failovers.",
+        short_lease_doubt(core) != SHORT_LEASE_NO_DOUBT);
     metrics_seconds(page,
                     "hawser_lease_left_seconds",
                     "Remaining time of this node's lease, 0 without one.",
                     p->has_lease ? us_of(mono_sub(view->core->lease.deadline, view->now)) : 0);
     metrics_gauge(page,
                   "hawser_lease_left_milliseconds",
-                  "The same in milliseconds, as the first release had it.",
+                  "Remaining time of this node's lease in milliseconds, for compatibility with the "
+                  "first release.",
                   p->has_lease ? (uint64_t)mono_sub(view->core->lease.deadline, view->now) : 0);
     if (api_figures_margin(f, view->now, &margin_ms)) {
-        metrics_seconds(
-            page,
-            "hawser_lease_margin_seconds",
-            "The least that was left of the lease at a renewal, in the last minute or two.",
-            us_of(margin_ms));
+        metrics_seconds(page,
+                        "hawser_lease_margin_seconds",
+                        "Shortest time that was left on the lease when it was renewed, in the last "
+                        "one to two minutes.",
+                        us_of(margin_ms));
     }
-    metrics_counter(
-        page, "hawser_lease_lapses_total", "Times that this node's lease ran out.", f->n_lapses);
+    metrics_counter(page,
+                    "hawser_lease_lapses_total",
+                    "Number of times that this node's lease expired.",
+                    f->n_lapses);
     metrics_counter(page,
                     "hawser_fence_refusals_total",
                     "Commands that PostgreSQL refused because it had no lease.",
                     view->server.n_refused);
-    metrics_counter(page,
-                    "hawser_fence_cuts_total",
-                    "Connections that PostgreSQL cut instead of acknowledging without a lease.",
-                    view->server.n_cut);
+    metrics_counter(
+        page,
+        "hawser_fence_cuts_total",
+        "Connections that PostgreSQL closed because it had no lease to confirm their writes.",
+        view->server.n_cut);
 }
 
 static void
@@ -181,7 +201,10 @@ put_reads(struct metrics_page *page, const struct api_view *view)
                     "hawser_fresh_read_waits_total",
                     "Waits for the primary's newest commit, since PostgreSQL's start.",
                     view->server.n_read_waits);
-    metrics_head(page, SECONDS, "counter", "Length of those waits.");
+    metrics_head(page,
+                 SECONDS,
+                 "counter",
+                 "Total time that reads have waited for the primary's latest commit.");
     metrics_sample_seconds(page, SECONDS, view->server.read_waits_us);
     metrics_counter(page,
                     "hawser_fresh_read_refusals_total",
@@ -198,29 +221,38 @@ put_raft(struct metrics_page *page, const struct api_view *view, const struct ap
 {
     const struct raft_facts *raft = &view->core->raft;
 
-    metrics_gauge(page, "hawser_raft_term", "Raft's term.", raft->term);
+    metrics_gauge(page, "hawser_raft_term", "Current Raft term (election number).", raft->term);
+    metrics_gauge(page,
+                  "hawser_raft_leader",
+                  "1 if this node is the Raft leader, which coordinates the agents.",
+                  raft->role == RAFT_ROLE_LEADER);
     metrics_gauge(
-        page, "hawser_raft_leader", "1 if this node leads Raft.", raft->role == RAFT_ROLE_LEADER);
-    metrics_gauge(
-        page, "hawser_raft_has_leader", "1 if this node knows a leader.", raft->leader != 0);
+        page, "hawser_raft_has_leader", "1 if this node knows a Raft leader.", raft->leader != 0);
     metrics_counter(page,
                     "hawser_raft_elections_total",
-                    "Terms in which this agent saw a leader.",
+                    "Raft terms in which this agent saw a leader.",
                     f->n_elections);
-    metrics_gauge(
-        page, "hawser_raft_appended", "Newest entry in this node's log.", view->raft_appended);
-    metrics_gauge(
-        page, "hawser_raft_committed", "Newest entry known as committed.", view->raft_committed);
-    metrics_gauge(page, "hawser_raft_applied", "Newest entry applied.", view->core->state_index);
+    metrics_gauge(page,
+                  "hawser_raft_appended",
+                  "Index of the latest entry in this node's Raft log.",
+                  view->raft_appended);
+    metrics_gauge(page,
+                  "hawser_raft_committed",
+                  "Index of the latest Raft entry that is known to be committed.",
+                  view->raft_committed);
+    metrics_gauge(page,
+                  "hawser_raft_applied",
+                  "Index of the latest Raft entry that this node has applied.",
+                  view->core->state_index);
     metrics_head(page,
                  "hawser_raft_commit_seconds",
                  "summary",
-                 "From a proposal of this agent until it was committed and applied.");
+                 "Time from a Raft proposal of this agent until it was committed and applied.");
     metrics_sample_seconds(page, "hawser_raft_commit_seconds_sum", us_of(f->commits_ms));
     metrics_sample(page, "hawser_raft_commit_seconds_count", "", f->n_commits);
     metrics_counter(page,
                     "hawser_raft_proposals_failed_total",
-                    "Proposals that found no leader, or whose outcome is not known.",
+                    "Raft proposals that found no leader, or whose outcome is unknown.",
                     f->n_failed);
 }
 
@@ -229,13 +261,17 @@ put_replication(struct metrics_page *page, const struct picture *p)
 {
     const struct core *core = p->view->core;
 
-    metrics_gauge(
-        page, "hawser_delay_seconds", "This node's tag delay.", core->config.delay_ms / 1000);
+    metrics_gauge(page,
+                  "hawser_delay_seconds",
+                  "Replay delay that this node's tag delay configures.",
+                  core->config.delay_ms / 1000);
     if (p->self != NULL && p->self->has_lag) {
         metrics_gauge(
             page, "hawser_lag_bytes", "WAL that this standby has not received.", p->self->lag);
-        metrics_gauge(
-            page, "hawser_replay_lag_bytes", "WAL that it has not replayed.", p->self->replay_lag);
+        metrics_gauge(page,
+                      "hawser_replay_lag_bytes",
+                      "WAL that this standby has not replayed.",
+                      p->self->replay_lag);
     }
     metrics_gauge(page,
                   "hawser_sync_wanted",
@@ -243,23 +279,25 @@ put_replication(struct metrics_page *page, const struct picture *p)
                   sync_count_wanted(&core->state));
     metrics_gauge(page,
                   "hawser_sync_guaranteed",
-                  "Standbys that are recorded to have each acknowledged commit.",
+                  "Number of standbys that are guaranteed to have each confirmed commit.",
                   core->state.sync_count);
     metrics_gauge(page,
                   "hawser_sync_streaming",
                   "Streaming standbys that the primary's commits can wait for.",
                   p->leader == NULL ? 0 : p->leader->status.n_sync);
-    metrics_gauge(
-        page,
-        "hawser_sync_overridden",
-        "1 if this primary's commits do not wait as HA_SYNC says: somebody changed its settings.",
-        core->sync.phase == SYNC_PHASE_FOREIGN || core->sync.phase == SYNC_PHASE_UNASKED);
+    metrics_gauge(page,
+                  "hawser_sync_overridden",
+                  "1 if commits do not wait for standbys as HA_SYNC requires, because the "
+                  "primary's settings were changed.",
+                  core->sync.phase == SYNC_PHASE_FOREIGN || core->sync.phase == SYNC_PHASE_UNASKED);
     metrics_gauge(page,
                   "hawser_copy_size_bytes",
-                  "Size of the base backup or rewind under way, else 0.",
+                  "Size of the running base backup or rewind; 0 if none is running.",
                   core->pg.clone_total_bytes);
-    metrics_gauge(
-        page, "hawser_copy_done_bytes", "How much of it is done.", core->pg.clone_done_bytes);
+    metrics_gauge(page,
+                  "hawser_copy_done_bytes",
+                  "Bytes that the running base backup or rewind has copied.",
+                  core->pg.clone_done_bytes);
 }
 
 static void
@@ -275,7 +313,7 @@ put_hooks(struct metrics_page *page, const struct api_hooks *hooks)
                   hooks->n_waiting);
     metrics_counter(page,
                     "hawser_hook_failures_total",
-                    "Hooks and requests that failed, vetoes, and events that were dropped.",
+                    "Failed hooks and webhook requests, vetoed promotions, and dropped events.",
                     hooks->n_failures);
 }
 
@@ -336,7 +374,7 @@ put_progress(struct metrics_page *page, const struct core *core)
     }
     metrics_gauge(page,
                   "hawser_broken_links",
-                  "Directions in which one running voter does not hear another.",
+                  "Network directions in which one running voting member cannot reach another.",
                   n_broken);
     metrics_seconds(page,
                     "hawser_writes_stalled_seconds",
@@ -362,26 +400,33 @@ put_gateways(struct metrics_page *page, const struct core *core)
         n_full += gateway_is_full(&all->at[i]);
         n_interpreting += all->at[i].has_view && all->at[i].view.is_interpreting;
     }
-    metrics_gauge(page, "hawser_gateways", "Addresses of Pgpool-II behind PGPOOL_HOSTS.", all->n);
     metrics_gauge(page,
-                  "hawser_gateways_unreached",
-                  "Those that cannot be asked; 0 unless this node leads Raft.",
-                  n_unreached);
+                  "hawser_gateways",
+                  "Number of Pgpool-II addresses that PGPOOL_HOSTS resolves to.",
+                  all->n);
+    metrics_gauge(
+        page,
+        "hawser_gateways_unreached",
+        "Pgpool-II gateways that the agent cannot query; 0 unless this node is the Raft leader.",
+        n_unreached);
     metrics_gauge(page,
                   "hawser_gateways_wrong",
-                  "Those with a wrong view of the servers; 0 unless this node leads Raft.",
+                  "Pgpool-II gateways with wrong information about the servers; 0 unless this node "
+                  "is the Raft leader.",
                   n_wrong);
     metrics_gauge(page,
                   "hawser_gateways_serving",
-                  "Those that lead clients to the right server; 0 unless this node leads Raft.",
+                  "Pgpool-II gateways that route clients to the right server; 0 unless this node "
+                  "is the Raft leader.",
                   n_serving);
     metrics_gauge(page,
                   "hawser_gateways_full",
-                  "Those whose sessions are all in use; 0 unless this node leads Raft.",
+                  "Pgpool-II gateways whose connections are all in use; 0 unless this node is the "
+                  "Raft leader.",
                   n_full);
     metrics_gauge(page,
                   "hawser_gateways_interpreting",
-                  "Those that can lose writes; 0 unless this node leads Raft.",
+                  "Pgpool-II gateways that can lose writes; 0 unless this node is the Raft leader.",
                   n_interpreting);
 }
 
@@ -395,16 +440,21 @@ put_loop(struct metrics_page *page, const struct api_figures *f)
         [API_STALL_BLOCKED] = ",cause=\"blocked\"",
     };
 
-    metrics_head(
-        page, "hawser_loop_stalls_total", "counter", "Times that the event loop was 250 ms late.");
+    metrics_head(page,
+                 "hawser_loop_stalls_total",
+                 "counter",
+                 "Number of times that the agent's event loop was delayed by 250 ms or more.");
     for (size_t i = 0; i < API_STALL_COUNT; i++) {
         metrics_sample(page, "hawser_loop_stalls_total", CAUSES[i], f->n_stalls[i]);
     }
     metrics_seconds(page,
                     "hawser_loop_stall_last_seconds",
-                    "How late it was last time.",
+                    "Length of the last delay of the agent's event loop.",
                     us_of(f->last_stall_ms));
-    metrics_gauge(page, "hawser_loop_priority", "1 if it has a raised priority.", f->has_priority);
+    metrics_gauge(page,
+                  "hawser_loop_priority",
+                  "1 if the agent's event loop runs with a raised scheduling priority.",
+                  f->has_priority);
     metrics_gauge(
         page, "hawser_memory_locked", "1 if the agent cannot be swapped out.", f->is_memory_locked);
 }
@@ -413,22 +463,29 @@ static void
 put_queues(struct metrics_page *page, const struct api_view *view)
 {
     metrics_gauge(
-        page, "hawser_log_queued", "Log lines that wait for their reader.", view->log_queued);
-    metrics_gauge(
-        page, "hawser_requests_waiting", "Changes that wait for their answer.", view->n_waiting);
+        page, "hawser_log_queued", "Log lines that are waiting to be written.", view->log_queued);
+    metrics_gauge(page,
+                  "hawser_requests_waiting",
+                  "Requests for changes that are waiting for a response.",
+                  view->n_waiting);
 }
 
 static void
 add_diverged(struct metrics_page *page, const struct pg_diverged_facts *d)
 {
-    metrics_gauge(
-        page, "hawser_diverged_cases", "Cases of hactl diverged on this member.", d->n_cases);
     metrics_gauge(page,
-                  "hawser_diverged_commits",
-                  "Commits in them, which the cluster's history lacks.",
-                  d->n_commits);
+                  "hawser_diverged_cases",
+                  "Sets of commits that a failover left behind on this member; see hactl diverged.",
+                  d->n_cases);
     metrics_gauge(
-        page, "hawser_diverged_unsaved", "Cases that this member cannot save.", d->n_unsaved);
+        page,
+        "hawser_diverged_commits",
+        "Commits that a failover left behind on this member, and that the current database lacks.",
+        d->n_commits);
+    metrics_gauge(page,
+                  "hawser_diverged_unsaved",
+                  "Sets of commits that a failover left behind, and that this member cannot save.",
+                  d->n_unsaved);
 }
 
 static void
@@ -442,19 +499,21 @@ put_problems(struct metrics_page *page, const struct picture *p)
                   core->pg.archiver_fails_at[0] != 0);
     metrics_gauge(page,
                   "hawser_archiver_waiting",
-                  "Files that wait for this server's archiver.",
+                  "WAL files that this server has not archived yet.",
                   core->pg.archiver_waiting);
     metrics_gauge(page,
                   "hawser_agent_settings_refused",
-                  "1 if the agent leaves out a setting, because it is wrong here.",
+                  "1 if the agent ignores a setting because it is invalid on this machine.",
                   p->view->settings_problem != NULL);
-    metrics_gauge(page,
-                  "hawser_collation_differs",
-                  "1 if this server's library is not the one that sorted the indexes on text.",
-                  core->pg.stale_collation[0] != 0);
+    metrics_gauge(
+        page,
+        "hawser_collation_differs",
+        "1 if this server's collation library differs from the one that sorted the text indexes.",
+        core->pg.stale_collation[0] != 0);
     metrics_gauge(page,
                   "hawser_installation_incomplete",
-                  "1 if this server lacks a library, an extension, a collation or room.",
+                  "1 if this server lacks a library, an extension, a collation, or disk space in a "
+                  "tablespace.",
                   core->pg.lacks[0] != 0);
     metrics_gauge(page,
                   "hawser_data_damaged",
@@ -462,21 +521,24 @@ put_problems(struct metrics_page *page, const struct picture *p)
                   core->pg.damage[0] != 0);
     api_scrub_put_metrics(page, p);
     add_diverged(page, &core->pg.diverged);
-    metrics_gauge(page,
-                  "hawser_slots_lost",
-                  "Slots of users that this member has lost within a day, and that are missing.",
-                  core->pg.lost_slots.n);
-    metrics_gauge(page,
-                  "hawser_wal_given_up",
-                  "1 if a member lacks WAL that this server has given up to save its disk.",
-                  core->pg.wal_given_up[0] != 0);
+    metrics_gauge(
+        page,
+        "hawser_slots_lost",
+        "Your replication slots that this member lost in the last day, and that are still missing.",
+        core->pg.lost_slots.n);
+    metrics_gauge(
+        page,
+        "hawser_wal_given_up",
+        "1 if a member needs WAL that this server has discarded to keep its disk from filling.",
+        core->pg.wal_given_up[0] != 0);
     metrics_gauge(page,
                   "hawser_audit_problem",
-                  "1 if the audit cannot be written.",
+                  "1 if the audit log cannot be written.",
                   p->view->audit_problem != NULL);
     metrics_gauge(page,
                   "hawser_restart_waits",
-                  "1 while a restart or a stop of this agent waits until the cluster can spare it.",
+                  "1 while a restart or shutdown of this agent is delayed because the cluster "
+                  "still needs it.",
                   p->view->restart_waits != NULL || p->view->core->stop.obstacle != NULL);
     metrics_gauge(page,
                   "hawser_access_problem",
@@ -484,12 +546,14 @@ put_problems(struct metrics_page *page, const struct picture *p)
                   p->view->declared.access_problem != NULL);
     metrics_gauge(page,
                   "hawser_catalog_problem",
-                  "1 if a role or database is not as declared.",
+                  "1 if Hawser cannot apply your definition of a role or database.",
                   api_declared_has_catalog_problem(&p->view->declared));
     metrics_counter(
         page, "hawser_log_lost_total", "Log lines that were dropped.", p->view->log_lost);
-    metrics_counter(
-        page, "hawser_log_lost", "The same, by its name in the first release.", p->view->log_lost);
+    metrics_counter(page,
+                    "hawser_log_lost",
+                    "Log lines that were dropped, for compatibility with the first release.",
+                    p->view->log_lost);
 }
 
 static void
@@ -497,39 +561,53 @@ put_settings(struct metrics_page *page, const struct pg_settings_facts *facts)
 {
     metrics_gauge(page,
                   "hawser_settings_problem",
-                  "Rule that says what is wrong with PostgreSQL's settings here, 0 if nothing is.",
+                  "Number of the rule that describes a problem with this server's PostgreSQL "
+                  "settings; 0 if there is none.",
                   health_settings_rule(facts));
 }
 
 static void
 put_secrets(struct metrics_page *page, const struct api_view *view)
 {
-    metrics_gauge(page,
-                  "hawser_secrets_rotating",
-                  "Secrets of which two generations are valid.",
-                  (uint64_t)__builtin_popcount(view->secrets_rotating));
+    metrics_gauge(
+        page,
+        "hawser_secrets_rotating",
+        "Secrets that are being rotated, so that both the old and the new value are valid.",
+        (uint64_t)__builtin_popcount(view->secrets_rotating));
     metrics_gauge(page,
                   "hawser_secrets_refused",
-                  "1 if a secret's file was refused, so that the former secrets are in force.",
+                  "1 if the agent rejected a secret file and still uses the previous secrets.",
                   view->secrets_fault != NULL);
 }
 
 static void
 put_hold(struct metrics_page *page, const struct hold *h)
 {
-    metrics_gauge(
-        page, "hawser_poolers", "Connected gateways that can hold their clients.", h->n_poolers);
-    metrics_gauge(page, "hawser_holding", "1 while this member asks them to.", h->id != 0);
+    metrics_gauge(page,
+                  "hawser_poolers",
+                  "Connected gateways that can pause their clients during a switchover or restart.",
+                  h->n_poolers);
+    metrics_gauge(page,
+                  "hawser_holding",
+                  "1 while this member asks the gateways to pause their clients.",
+                  h->id != 0);
     metrics_seconds(
-        page, "hawser_hold_last_seconds", "Length of its last hold.", h->last_ms * 1000);
-    metrics_counter(page, "hawser_holds_total", "Holds that it asked for.", h->n_begun);
+        page,
+        "hawser_hold_last_seconds",
+        "How long the gateways paused their clients the last time that this member asked them to.",
+        h->last_ms * 1000);
+    metrics_counter(page,
+                    "hawser_holds_total",
+                    "Number of times that this member asked the gateways to pause their clients.",
+                    h->n_begun);
     metrics_counter(page,
                     "hawser_holds_forced_total",
-                    "Planned stops of PostgreSQL while a gateway was busy or silent.",
+                    "Planned stops of PostgreSQL while a gateway still had running transactions or "
+                    "did not respond.",
                     h->n_forced);
     metrics_counter(page,
                     "hawser_holds_called_off_total",
-                    "Switchovers and restarts that were called off for a running transaction.",
+                    "Switchovers and restarts that were canceled because of a running transaction.",
                     h->n_called_off);
 }
 
@@ -567,7 +645,7 @@ put_certificates(struct metrics_page *page, const struct api_view *view)
                   view->certificate_problem != NULL);
     metrics_gauge(page,
                   "hawser_certificate_expiry_timestamp_seconds",
-                  "When the first of the certificates in force expires.",
+                  "Earliest expiry time of the certificates in use.",
                   view->certificate_expiry_s);
 }
 
@@ -586,20 +664,22 @@ put_admission(struct metrics_page *page, const struct core *core)
     }
     metrics_gauge(page,
                   "hawser_other_cluster_agents",
-                  "Agents of another cluster that speak to this one.",
+                  "Agents of another cluster that contact this agent.",
                   n_foreign);
     metrics_gauge(page,
                   "hawser_awaits_cluster",
-                  "1 while this node is empty, and waits for the cluster that it has had.",
+                  "1 while this node has no data and waits for the cluster that it belonged to.",
                   core->rule == RULE_AWAITS_OWN_CLUSTER);
     metrics_gauge(page,
                   "hawser_awaits_move",
                   "1 while this agent waits for hactl members move.",
                   core->config.awaits_move);
-    metrics_gauge(page, "hawser_members_expelled", "Declared addresses that are expelled.", n);
+    metrics_gauge(
+        page, "hawser_members_expelled", "Addresses in the list of members that are expelled.", n);
     metrics_counter(page,
                     "hawser_false_claims_total",
-                    "Messages that were refused: not sent with the key and id of their member.",
+                    "Messages that were rejected because their sender lacked the key and ID of the "
+                    "member that it claimed to be.",
                     core->impostor.n);
 }
 
@@ -613,15 +693,19 @@ put_readiness(struct metrics_page *page, const struct core *core)
         page, "hawser_ready", "1 if a standby could take over from the primary now.", r.is_ready);
     if (r.is_ready) {
         metrics_gauge(
-            page, "hawser_ready_lost_bytes", "Acknowledged WAL that it would lack.", r.lost_bytes);
+            page,
+            "hawser_ready_lost_bytes",
+            "WAL of confirmed commits that the next primary would lack after a failover now.",
+            r.lost_bytes);
         metrics_gauge(page,
                       "hawser_ready_lossless",
-                      "1 if no acknowledged write could be lost.",
+                      "1 if a failover now could not lose any confirmed commit.",
                       r.is_lossless);
     }
     metrics_gauge(page,
                   "hawser_waits_for_operator",
-                  "1 if this member, or the governor on it, waits for an operator.",
+                  "1 if this member, or the choice of a primary that it coordinates, is waiting "
+                  "for an administrator.",
                   rule_waits_for_operator(core->rule) ||
                       rule_waits_for_operator(core->governor_rule));
 }

@@ -202,7 +202,7 @@ set(const struct translation *t, uint8_t section, const char *name, const char *
 static int
 refuse(struct translation *t, const char *key, const char *allowed)
 {
-    return err_set(&t->err, HA_EINVAL, "%.64s: allowed: %s, or null", key, allowed);
+    return err_set(&t->err, HA_EINVAL, "%.64s must be %s, or null", key, allowed);
 }
 
 /* A value that holds already is not declared, so that a later deployment can still change it. */
@@ -312,7 +312,7 @@ translate_parameter(struct translation *t, const char *name, const json_t *value
     if (text != NULL) {
         text = unmask(t->doc, DOCUMENT_POSTGRES, name, text);
     } else if (!json_is_null(value)) {
-        return refuse(t, name, "a text, a number, true, false");
+        return refuse(t, name, "a string, a number, true, false");
     }
     set(t, DOCUMENT_POSTGRES, name, text);
     return HA_OK;
@@ -330,7 +330,7 @@ translate_parameters(struct translation *t, json_t *parameters)
         return refuse(t, "postgresql.parameters", "an object");
     }
     if (json_object_size(parameters) > DOCUMENT_ENTRIES_MAX) {
-        return refuse(t, "postgresql.parameters", "no more than the document holds");
+        return refuse(t, "postgresql.parameters", "small enough for the cluster's stored settings");
     }
     for (size_t at = 0; is_replaced && next_entry(t->doc, DOCUMENT_POSTGRES, &at, &e);) {
         set(t, DOCUMENT_POSTGRES, e.name, NULL);
@@ -357,7 +357,8 @@ translate_lines(struct translation *t, const char *key, uint8_t section, const j
     }
     if ((!json_is_array(lines) && !json_is_null(lines)) ||
         json_array_size(lines) > DOCUMENT_ENTRIES_MAX) {
-        return refuse(t, key, "a list of lines that the document has room for");
+        return refuse(
+            t, key, "a list of lines that is small enough for the cluster's stored settings");
     }
     for (size_t at = 0; next_entry(t->doc, section, &at, &e);) {
         (void)json_array_append_new(
@@ -367,7 +368,7 @@ translate_lines(struct translation *t, const char *key, uint8_t section, const j
         const char *line = json_string_value(json_array_get(lines, i));
 
         if (line == NULL) {
-            return refuse(t, key, "a list of texts");
+            return refuse(t, key, "a list of strings");
         }
         line = unmask(t->doc, section, "", line + strspn(line, " \t"));
         if (line[0] == '\0' || line[0] == '#') {
@@ -388,7 +389,7 @@ check_rest(struct translation *t, const char *prefix, json_t *object)
 
     json_object_foreach(object, name, value)
     {
-        const char *why = "docs/reference/patroni-api.md lists the keys that there are";
+        const char *why = "docs/reference/patroni-api.md lists the supported keys";
         bool passes = json_is_null(value);
         char key[KEY_MAX];
 
@@ -400,7 +401,7 @@ check_rest(struct translation *t, const char *prefix, json_t *object)
             }
         }
         if (!passes) {
-            (void)err_add(&t->rest, why, "%s has no counterpart in Hawser", key);
+            (void)err_add(&t->rest, why, "%s has no equivalent in Hawser", key);
         }
     }
 }
@@ -441,8 +442,8 @@ check_origin(struct translation *t, const json_t *own)
     if (t->is_put && json_is_false(json_object_get(own, "is_complete"))) {
         return err_set(&t->err,
                        HA_EINVAL,
-                       "this is the open page, without the declared settings, and a PUT would "
-                       "remove them all: GET /config with a login first");
+                       "this configuration was read without a login, so it lacks the cluster's "
+                       "settings, and a PUT would remove them all; first GET /config with a login");
     }
     if (json_is_integer(version) && (uint64_t)json_integer_value(version) != t->doc->version) {
         return err_set(&t->err,
@@ -491,7 +492,8 @@ read_body(struct translation *t, json_t *body, bool is_paused, struct patroni_ch
         return HA_OK;
     }
     if (pause != NULL && json_is_true(pause) != is_paused) {
-        return err_set(&t->err, HA_EINVAL, "pause: change it with a PATCH that has no other key");
+        return err_set(
+            &t->err, HA_EINVAL, "to change pause, send a PATCH that contains no other key");
     }
     (void)take(t, body, "pause");
     const int rc = translate(t, body);

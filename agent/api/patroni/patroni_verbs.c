@@ -72,7 +72,7 @@ find_candidate(const struct reading *r, const char *who)
                                    : "no good candidates have been found");
     } else if (m == NULL) {
         api_answer_plain(
-            r->refusal, 412, "candidate does not exist; allowed: a name or a host of /cluster");
+            r->refusal, 412, "candidate does not exist; use a name or a host that /cluster lists");
     } else if (why != NULL) {
         api_answer_plain(r->refusal, 412, "%s to %s is not possible: %s", action, m->name, why);
     }
@@ -115,7 +115,7 @@ read_move(const struct reading *r)
             r->refusal, 412, "the cluster is paused: first PATCH /config with {\"pause\": false}");
     } else if (core->raft.leader == 0) {
         api_answer_plain(
-            r->refusal, 503, "this agent reaches no majority of the members: see hactl status");
+            r->refusal, 503, "this agent cannot reach a majority of the members; run hactl status");
     } else {
         to = find_candidate(r, who);
     }
@@ -291,9 +291,9 @@ check_keys(const struct verb *verb, json_t *body, struct api_answer *refusal)
         } else {
             api_answer_plain(refusal,
                              400,
-                             "%s: allowed is %s",
+                             "%s must be %s",
                              name,
-                             key->kind == KEY_TEXT ? "a text" : "true or false");
+                             key->kind == KEY_TEXT ? "a string" : "true or false");
         }
         return false;
     }

@@ -31,16 +31,18 @@ exception_of(const struct picture_member *m)
         return NULL;
     }
     if (pg->reads == PG_READS_REFUSED) {
-        return "refuses reads now, because it is behind or cut off";
+        return "currently refuses reads, because it is behind or cannot reach the primary";
     }
     if (pg->reads == PG_READS_UNABLE) {
-        return "refuses reads, because its build of PostgreSQL does not let a read wait";
+        return "refuses reads, because its build of PostgreSQL does not support fresh reads";
     }
     if (pg->reads == PG_READS_UNCHECKED) {
-        return "answers with a warning now, because there is no primary";
+        return "currently runs reads with a warning that they may be outdated, because there is no "
+               "primary";
     }
-    return m->status.delay_ms != 0 ? "is delayed, and its reads may be stale"
-                                   : "does not check, and its reads may be stale";
+    return m->status.delay_ms != 0
+               ? "is a delayed standby, so its reads may be outdated"
+               : "does not check whether it is up to date, so its reads may be outdated";
 }
 
 static const char *
@@ -53,7 +55,7 @@ why_stale(const struct core *core)
         return "HA_STANDBY_READS=fresh does not apply in a standby cluster";
     }
     return core->state.level < LEVEL_POSITION
-               ? "HA_STANDBY_READS=fresh is not in force before level 6; see hactl level"
+               ? "HA_STANDBY_READS=fresh needs protocol version 6; see hactl level"
                : NULL;
 }
 
@@ -62,8 +64,9 @@ api_reads_json(const struct picture *p)
 {
     const char *why = why_stale(p->core);
     json_t *o = json_object();
-    char text[1024] = "a read on a standby sees every commit that was acknowledged before it, or "
-                      "fails";
+    char text[256 + HA_MEMBER_SLOTS * (HA_ADDRESS_MAX + 100)] =
+        "a read on a standby either sees every commit that was confirmed before the read began, or "
+        "fails with an error";
 
     if (why != NULL) {
         (void)snprintf(text, sizeof text, "a read on a standby may miss recent commits (%s)", why);

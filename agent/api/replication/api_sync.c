@@ -49,36 +49,37 @@ say_asynchronous(const struct picture *p, const char *because, char *out, size_t
     uint64_t lag = 0;
 
     if (p->leader == NULL) {
-        (void)snprintf(out, size, "%sno primary acknowledges writes now", because);
+        (void)snprintf(out, size, "%sno primary is accepting writes at the moment", because);
     } else if (least_lag(p, &lag) && lag < p->leader->status.mile_offer.most_bytes &&
                p->view->core->state.level >= LEVEL_MILE) {
         const struct mile_offer *offer = &p->leader->status.mile_offer;
-        char limit[64] = "";
+        char limit[80] = "";
 
         if (offer->most_bytes < MILE_BYTES_ANY) {
             (void)snprintf(limit,
                            sizeof limit,
-                           " and at most %llu bytes are unsent",
+                           " and at most %llu bytes of WAL are unsent",
                            (unsigned long long)offer->most_bytes);
         }
         (void)snprintf(out,
                        size,
-                       "%sa failover may lose the newest acknowledged writes, unless only the "
-                       "primary's PostgreSQL dies%s; the closest standby is %llu bytes behind now",
+                       "%sa failover may lose the most recent commits, unless only the PostgreSQL "
+                       "process crashes while its machine keeps running%s. The most up-to-date "
+                       "standby is %llu bytes behind the primary",
                        because,
                        limit,
                        (unsigned long long)lag);
     } else if (least_lag(p, &lag)) {
         (void)snprintf(out,
                        size,
-                       "%sa failover may lose the newest acknowledged writes; the closest "
-                       "standby is %llu bytes behind now",
+                       "%sa failover may lose the most recent commits. The most up-to-date standby "
+                       "is %llu bytes behind the primary",
                        because,
                        (unsigned long long)lag);
     } else {
         (void)snprintf(out,
                        size,
-                       "%sno standby streams: what is acknowledged now exists only on %s",
+                       "%sno standby is replicating, so new commits exist only on %s",
                        because,
                        p->leader->address);
     }
@@ -90,15 +91,19 @@ say_synchronous(const struct picture *p, const char *members, char *out, size_t 
     const struct state *s = &p->view->core->state;
     const uint8_t phase = p->leader == NULL ? (uint8_t)SYNC_PHASE_NONE : p->leader->status.sync;
 
-    (void)snprintf(out,
-                   size,
-                   "no acknowledged write is lost by a failover: each is on the primary and on at "
-                   "least %u of %s. A failover waits for %u of these, or for the last primary%s",
-                   s->sync_count,
-                   members,
-                   sync_heard_needed(s),
-                   phase == SYNC_PHASE_WAITING ? "; commits wait now: too few of them confirm"
-                                               : "");
+    (void)snprintf(
+        out,
+        size,
+        "every commit is stored on the primary and at least %u standby%s (out of %s). A failover "
+        "needs %u of these standbys online, so that Hawser can find the latest commit. Otherwise, "
+        "Hawser waits for the old primary to return%s",
+        s->sync_count,
+        s->sync_count == 1 ? "" : "s",
+        members,
+        sync_heard_needed(s),
+        phase == SYNC_PHASE_WAITING
+            ? ". Commits are waiting at the moment, because too few of these standbys confirm them"
+            : "");
 }
 
 /* Whose commits count: the primary's, or those of the one that was it and is not heard of. */
@@ -122,28 +127,28 @@ say_overridden(const struct picture *p, char *out, size_t size)
     const struct picture_member *m = holder_of(p);
 
     if (m != NULL && m->status.sync == SYNC_PHASE_FOREIGN) {
-        (void)snprintf(
-            out,
-            size,
-            "NOT GUARANTEED: synchronous_standby_names was changed on %s, and its agent restores "
-            "it; until standbys have what was acknowledged meanwhile a failover may lose it",
-            m->address);
+        (void)snprintf(out,
+                       size,
+                       "NOT GUARANTEED: synchronous_standby_names was changed on %s, and Hawser is "
+                       "restoring it. A failover may lose the commits made in the meantime, until "
+                       "the standbys have received them",
+                       m->address);
         return true;
     }
     if (m != NULL && m->status.sync == SYNC_PHASE_UNASKED) {
         (void)snprintf(out,
                        size,
                        "NOT GUARANTEED: synchronous_commit is off, local or remote_write for the "
-                       "whole server %s, so a failover may lose acknowledged writes; reset it "
-                       "(ALTER SYSTEM, POSTGRESQL_CONF), or declare HA_SYNC=off",
+                       "whole server %s, so a failover may lose commits. Reset it (with ALTER "
+                       "SYSTEM or in POSTGRESQL_CONF), or set HA_SYNC=off",
                        m->address);
         return true;
     }
     if (m != NULL && m->status.sync == SYNC_PHASE_UNCLEAR) {
         (void)snprintf(out,
                        size,
-                       "NOT KNOWN: %s runs %s, and says of its commits what this version does not "
-                       "know; ask its own agent",
+                       "NOT KNOWN: %s runs Hawser %s and reports a replication state that this "
+                       "version does not understand. Ask the agent of that member instead",
                        m->address,
                        m->status.version);
         return true;
@@ -174,7 +179,7 @@ put_guarantee(json_t *o, const struct picture *p)
     const struct state *s = &p->view->core->state;
     const uint8_t phase = p->leader == NULL ? (uint8_t)SYNC_PHASE_NONE : p->leader->status.sync;
     char members[HA_MEMBER_SLOTS * (HA_ADDRESS_MAX + 2) + 32];
-    char text[sizeof members + 400];
+    char text[sizeof members + 512];
     struct loss loss;
 
     if (say_overridden(p, text, sizeof text)) {
@@ -195,12 +200,14 @@ put_guarantee(json_t *o, const struct picture *p)
                        sync_suspended_by(s));
         say_asynchronous(p, why, text, sizeof text);
     } else if (phase == SYNC_PHASE_ALONE) {
-        say_asynchronous(
-            p, "ASYNCHRONOUS although HA_SYNC=on, because no standby is left: ", text, sizeof text);
+        say_asynchronous(p,
+                         "ASYNCHRONOUS although HA_SYNC=on, because no standby is available: ",
+                         text,
+                         sizeof text);
     } else if (s->declaration.sync != SYNC_OFF) {
-        say_asynchronous(p, "no guarantee yet: ", text, sizeof text);
+        say_asynchronous(p, "synchronous replication is not active yet: ", text, sizeof text);
     } else {
-        say_asynchronous(p, "asynchronous: ", text, sizeof text);
+        say_asynchronous(p, "replication is asynchronous: ", text, sizeof text);
     }
     put_text(o, "guarantee", text);
 }

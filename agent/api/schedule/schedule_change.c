@@ -72,7 +72,7 @@ read_time(const struct picture *p, const char *text, struct schedule *s, struct 
            refuse(why,
                   422,
                   REASON_TIME_PASSED,
-                  "Cannot schedule in the past: this agent's clock says ",
+                  "Cannot schedule in the past: the time on this agent is ",
                   now);
 }
 
@@ -129,7 +129,7 @@ read_switchover(const struct picture *p,
                       412,
                       to == p->leader ? REASON_IS_PRIMARY : REASON_NOT_ELIGIBLE,
                       "the candidate ",
-                      to == p->leader ? "is the primary" : "has nofailover");
+                      to == p->leader ? "is the primary" : "has the tag nofailover");
     }
     (void)snprintf(
         s->member, sizeof s->member, "%s", asked->member == NULL ? "" : p->leader->address);
@@ -199,11 +199,11 @@ schedule_change_parse(const struct api_view *view,
     is_good = is_good && strcmp(action, schedule_action_name(asked.action)) == 0 &&
               (flushes != 0) == (asked.at == NULL);
     if (!is_good) {
-        api_answer_error(refusal,
-                         400,
-                         "wanted: a POST with \"action\" (switchover or restart), either \"at\" or "
-                         "\"flush\", and perhaps \"member\", \"candidate\", \"conditions\" and "
-                         "\"replace\"");
+        api_answer_error(
+            refusal,
+            400,
+            "the request must be a POST with \"action\" (switchover or restart), either \"at\" or "
+            "\"flush\", and optionally \"member\", \"candidate\", \"conditions\" and \"replace\"");
     } else if (flushes != 0) { /* by its address, because the member may have left */
         (void)address_normalise(asked.member == NULL ? "" : asked.member, address);
         *out = schedule_change_flush(asked.action, address);
@@ -229,7 +229,7 @@ may_change(const struct core *core,
 
     if (core->raft.leader == 0) {
         return refuse(
-            why, 503, REASON_NO_MAJORITY, "this agent reaches no majority of the members", "");
+            why, 503, REASON_NO_MAJORITY, "this agent cannot reach a majority of the members", "");
     }
     if (old == NULL && change->kind == SCHEDULE_FLUSH) {
         return refuse(why,
@@ -239,15 +239,18 @@ may_change(const struct core *core,
                       "");
     }
     if (core->state.level < LEVEL_DOCUMENT) {
-        return refuse(
-            why, 409, REASON_LEVEL_TOO_LOW, "a schedule needs level 3: see hactl level", "");
+        return refuse(why,
+                      409,
+                      REASON_LEVEL_TOO_LOW,
+                      "scheduling needs protocol version 3; see hactl level",
+                      "");
     }
     if (old != NULL && old->phase == SCHEDULE_BEGUN) {
         return refuse(why,
                       409,
                       REASON_ALREADY_SCHEDULED,
                       is_restart ? "the scheduled restart" : "the scheduled switchover",
-                      " has begun");
+                      " has already started");
     }
     if (old != NULL && old->phase == SCHEDULE_WAITING && change->kind == SCHEDULE_ADD) {
         return refuse(why,
@@ -283,7 +286,8 @@ schedule_change_make(const struct api_view *view,
         schedule_change_refuse(change,
                                504,
                                REASON_OUTCOME_UNKNOWN,
-                               "its time has come without a confirmation: see hactl audit",
+                               "the scheduled time has passed, and Hawser cannot confirm whether "
+                               "the request was stored; check with hactl audit",
                                out);
         return false;
     }

@@ -139,7 +139,7 @@ answer_version(const struct document_store *store, const char *query, struct api
 
     if (!http_query_get(query, "version", number, sizeof number) || number[0] == 0 ||
         number[strspn(number, "0123456789")] != 0) {
-        api_answer_error(out, 400, "allowed: ?version= with a number, or no query");
+        api_answer_error(out, 400, "the only allowed query is ?version= with a number");
     } else if (recall(store, strtoull(number, NULL, 10), doc, &err) != HA_OK) {
         api_reply(&err, out);
     } else {
@@ -315,15 +315,15 @@ read_change(json_t *json, struct change *c, struct err *err)
         /* clang-format on */
         return err_set(err,
                        HA_EINVAL,
-                       "a change has the texts \"op\" and \"section\", and may have the texts "
-                       "\"scope\", \"name\" and \"value\" and the number of a \"line\"");
+                       "each change needs the strings \"op\" and \"section\", and may have the "
+                       "strings \"scope\", \"name\" and \"value\" and the number \"line\"");
     }
     e->section = document_section_of(section);
     if (e->section == DOCUMENT_SECTION_COUNT) {
         return err_set(err,
                        HA_EINVAL,
-                       "there is no section \"%.40s\"; there are postgres, hba, ident, role, "
-                       "database, tag and agent",
+                       "there is no section \"%.40s\"; the sections are postgres, hba, ident, "
+                       "role, database, tag and agent",
                        section);
     }
     normalize(c);
@@ -337,10 +337,11 @@ check_new_entry(const struct state *state, const struct document_entry *e, struc
     char address[HA_ADDRESS_MAX];
 
     if (strstr(e->value, DOCUMENT_MASK) != NULL) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "the value has " DOCUMENT_MASK ", which stands for a secret that is not "
-                       "shown: write the secret in its place");
+        return err_set(
+            err,
+            HA_EINVAL,
+            "the value contains " DOCUMENT_MASK
+            ", which is a placeholder for a hidden secret; replace it with the real secret");
     }
     if (strcmp(e->scope, DOCUMENT_SCOPE_ALL) == 0 ||
         strcmp(e->scope, DOCUMENT_SCOPE_PRIMARY) == 0 ||
@@ -377,8 +378,10 @@ make_change(const struct state *state,
         (void)document_draft_remove(draft, &c->entry, 0);
         return document_entry_check(&c->entry, err);
     }
-    return err_set(
-        err, HA_EINVAL, "\"op\" is %s here", is_ordered ? "add or remove" : "set or unset");
+    return err_set(err,
+                   HA_EINVAL,
+                   "\"op\" must be %s in this section",
+                   is_ordered ? "add or remove" : "set or unset");
 }
 
 static int
@@ -428,11 +431,12 @@ read_request(json_t *body, struct asked *a, struct err *err)
         (a->changes == NULL ? a->revert < 0 : a->revert != -1 || !json_is_array(a->changes)) ||
         json_array_size(a->changes) > CHANGES_MAX) {
         /* clang-format on */
-        return err_set(err,
-                       HA_EINVAL,
-                       "wanted: a JSON object with either \"changes\" (a list of at most %zu) or "
-                       "\"revert\" (a version), and perhaps \"version\" and \"dry_run\"",
-                       CHANGES_MAX);
+        return err_set(
+            err,
+            HA_EINVAL,
+            "the request body must be a JSON object with either \"changes\" (a list of at most "
+            "%zu) or \"revert\" (a version), and optionally \"version\" and \"dry_run\"",
+            CHANGES_MAX);
     }
     return HA_OK;
 }
@@ -441,16 +445,18 @@ static int
 check_member(const struct state *state, uint64_t known, uint64_t wanted, struct err *err)
 {
     if (state->cluster_id == 0) {
-        return reason_set(err, HA_EBUSY, REASON_NO_CLUSTER, "this agent belongs to no cluster yet");
+        return reason_set(
+            err, HA_EBUSY, REASON_NO_CLUSTER, "this agent has not joined a cluster yet");
     }
     if (wanted > known) {
-        return err_set(err, HA_EBUSY, "this agent does not have version %" PRIu64 " yet", wanted);
+        return err_set(
+            err, HA_EBUSY, "this agent has not received settings version %" PRIu64 " yet", wanted);
     }
     if (state->level < LEVEL_DOCUMENT) {
         return reason_refuse(err,
                              REASON_LEVEL_TOO_LOW,
-                             "it needs level 3, and the cluster is at level %u: finish the update, "
-                             "then type: hactl level release",
+                             "this request needs protocol version 3, but the cluster uses version "
+                             "%u; finish updating all members, and then run: hactl level release",
                              state->level);
     }
     return HA_OK;
@@ -482,8 +488,8 @@ conflict(const struct document_store *store, const struct asked *a, struct err *
     return reason_set(err,
                       HA_EEXIST,
                       REASON_VERSION_REPLACED,
-                      "this change is for version %lld, but somebody has made version %" PRIu64
-                      " meanwhile",
+                      "this change is based on settings version %lld, but another change has "
+                      "created version %" PRIu64 " in the meantime",
                       (long long)a->version,
                       store->current.version);
 }

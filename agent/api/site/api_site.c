@@ -24,7 +24,7 @@ other_json(const struct picture *p)
 
     put_text_or_null(o, "primary", site->seen.is_primary ? site->seen.address : NULL);
     put_text_or_null(
-        o, "problem", is_archive_unset ? "no restore_command is in force" : site->seen.problem);
+        o, "problem", is_archive_unset ? "no restore_command is configured" : site->seen.problem);
     if (site->primary_at.ms != 0) {
         put_lsn(o, "lsn", site->primary_lsn);
         put_int(o, "age_ms", mono_sub(p->view->now, site->primary_at));
@@ -76,13 +76,15 @@ api_site_put_metrics(struct metrics_page *page, const struct picture *p)
 {
     const struct core *core = p->view->core;
 
-    metrics_gauge(page,
-                  "hawser_site_following",
-                  "1 if this cluster follows another one, and takes no writes.",
-                  state_is_following(&core->state));
+    metrics_gauge(
+        page,
+        "hawser_site_following",
+        "1 if this is a standby cluster, which replicates another cluster and accepts no writes.",
+        state_is_following(&core->state));
     metrics_gauge(page,
                   "hawser_site_lag_bytes",
-                  "On a standby leader: WAL that it lacks of the other site's last answer.",
+                  "On the leader of a standby cluster: how much WAL it lacks, compared with the "
+                  "last position that the other site reported.",
                   p->is_standby_leader ? lag_of(core) : 0);
 }
 
@@ -106,7 +108,7 @@ api_site_parse(const json_t *body, struct event *out, struct api_answer *refusal
     }
     api_answer_error(refusal,
                      400,
-                     "wanted: {\"force\": true or false}%s",
+                     "the request body must be {\"force\": true or false}%s",
                      is_promotion ? ", or {\"timeline\": number, \"after\": LSN as a number}" : "");
     return false;
 }

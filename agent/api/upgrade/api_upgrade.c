@@ -23,7 +23,7 @@ record_json(const struct core *core)
     put_int(o, "to", r->plan.to);
     put_text(o, "goal", GOALS[r->plan.goal]);
     put_text(o, "mode", upgrade_mode_text(r->plan.mode));
-    put_text_or_null(o, "why", phase == r->phase ? r->why : "the primary changed meanwhile");
+    put_text_or_null(o, "why", phase == r->phase ? r->why : "the primary changed during this step");
     put_bool(o, "has_way_back", upgrade_is_live(&core->state));
     put_bool(o, "keeps_old_data", r->keeps_old);
     put_bool(o, "needs_tending", r->needs_tending);
@@ -112,10 +112,11 @@ api_upgrade_parse(const json_t *body, struct event *out, struct api_answer *refu
         c->step = UPGRADE_STEP_FINISH;
         out->request.is_forced = json_is_true(force);
     } else {
-        api_answer_error(refusal,
-                         400,
-                         "wanted: \"step\": begin (with \"to\": a major version, \"goal\": check, "
-                         "hold or all, \"mode\": copy, clone or link), switch, undo or finish");
+        api_answer_error(
+            refusal,
+            400,
+            "the request body must have \"step\": begin (with \"to\": a major version, \"goal\": "
+            "check, hold or all, \"mode\": copy, clone or link), switch, undo or finish");
         return false;
     }
     return true;
