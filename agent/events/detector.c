@@ -171,7 +171,7 @@ report_reign(struct detector *d, const struct core *core, const struct reign_row
         e.kind = is_planned ? HAPPENED_SWITCHOVER_END : HAPPENED_FAILOVER;
         report(d,
                &e,
-               "%s took over from %s, on timeline %u: %s",
+               "%s replaced %s as the primary, on timeline %u: %s",
                name,
                name_at(core, d->primary),
                row->timeline,
@@ -222,12 +222,16 @@ follow_handover(const struct look *l)
 
         if (s->handover != 0) {
             e.is_announced_here = s->handover == core->durable.id;
-            report(d, &e, "the switchover from %s to %s begins", from, roster_name(to));
+            report(d, &e, "the switchover from %s to %s has started", from, roster_name(to));
         } else if (s->reign == d->handover_reign && !s->is_vacant) {
             e.kind = HAPPENED_SWITCHOVER_CANCELED;
             e.rule = RULE_HANDOVER_CANCELED;
             e.is_announced_here = s->holder == core->durable.id;
-            report(d, &e, "the switchover to %s is canceled; %s stays", roster_name(to), from);
+            report(d,
+                   &e,
+                   "the switchover to %s was canceled; %s remains the primary",
+                   roster_name(to),
+                   from);
         }
     }
     d->handover = s->handover;
@@ -264,7 +268,8 @@ follow_members(const struct look *l)
 
         if (m == NULL) {
             if (is_news) {
-                report_decision(l, HAPPENED_MEMBER_ADDED, member->address, " is a member now");
+                report_decision(
+                    l, HAPPENED_MEMBER_ADDED, member->address, " has joined the cluster");
             }
             m = member_at(d, "");
             REQUIRE(m != NULL, "there is an entry for each member");
@@ -279,9 +284,17 @@ static void
 follow_pause(const struct look *l)
 {
     if (l->core->state.is_paused && !l->d->is_paused) {
-        report_decision(l, HAPPENED_PAUSED, "", "the cluster is paused: no standby takes over");
+        report_decision(
+            l,
+            HAPPENED_PAUSED,
+            "",
+            "the cluster is paused: no standby will be promoted, even if the primary fails");
     } else if (!l->core->state.is_paused && l->d->is_paused) {
-        report_decision(l, HAPPENED_RESUMED, "", "the pause is over");
+        report_decision(
+            l,
+            HAPPENED_RESUMED,
+            "",
+            "the cluster is no longer paused: failover and switchover are possible again");
     }
     l->d->is_paused = l->core->state.is_paused;
 }
@@ -342,7 +355,7 @@ watch_majority(const struct look *l, bool has_majority)
         outage_explain_minority(&l->roster, &e);
         d->on_event(d->data, &e);
     } else {
-        report(d, &e, "%s hears a majority again", name);
+        report(d, &e, "%s can reach a majority of the members again", name);
     }
 }
 
@@ -369,7 +382,7 @@ watch_member(const struct look *l, const struct candidate *c)
                "%s (%s) %s",
                m->name,
                m->address,
-               change == LOST ? "does not answer" : "answers again");
+               change == LOST ? "is unreachable" : "is reachable again");
     }
 }
 
@@ -411,7 +424,11 @@ watch_writes(const struct look *l, bool serves)
         d->on_event(d->data, &e);
     } else {
         name = state_is_following(s) ? "a member" : name;
-        report(d, &e, "%s %s again", name, state_is_following(s) ? "leads" : "accepts writes");
+        report(d,
+               &e,
+               "%s %s again",
+               name,
+               state_is_following(s) ? "leads the standby cluster" : "accepts writes");
     }
 }
 
@@ -422,10 +439,13 @@ watch_guarantee(const struct look *l)
         uint16_t rule;
         const char *why;
     } BREACHES[SYNC_PHASE_COUNT] = {
-        [SYNC_PHASE_ALONE] = {RULE_PRIMARY_ASYNCHRONOUS, "no synchronous standby is left"},
+        [SYNC_PHASE_ALONE] = {RULE_PRIMARY_ASYNCHRONOUS, "no synchronous standby is available"},
         [SYNC_PHASE_FOREIGN] = {RULE_SYNC_NAMES_CHANGED, "synchronous_standby_names was changed"},
-        [SYNC_PHASE_UNASKED] = {RULE_SYNC_COMMIT_OFF, "synchronous_commit waits for no standby"},
-        [SYNC_PHASE_UNCLEAR] = {RULE_NONE, "the primary reports a state of a later version"},
+        [SYNC_PHASE_UNASKED] =
+            {RULE_SYNC_COMMIT_OFF,
+             "synchronous_commit is set so that commits do not wait for a standby"},
+        [SYNC_PHASE_UNCLEAR] =
+            {RULE_NONE, "the primary runs a newer version of Hawser and reports an unknown state"},
     };
     const uint8_t said = l->roster.holder->status->sync;
     const uint8_t phase = said < SYNC_PHASE_COUNT ? said : (uint8_t)SYNC_PHASE_UNCLEAR;
@@ -437,7 +457,7 @@ watch_guarantee(const struct look *l)
         return;
     }
     if (why == NULL && l->core->state.sync_count == 0) {
-        why = "commits wait for no standby";
+        why = "commits do not wait for any standby";
     }
     if (weigh(&d->guarantee, l->core, why == NULL, NO_GUARANTEE_MS) == SAME) {
         return;
@@ -446,9 +466,9 @@ watch_guarantee(const struct look *l)
 
     e.rule = BREACHES[phase].rule;
     if (why != NULL) {
-        report(d, &e, "a failover may lose acknowledged writes now: %s", why);
+        report(d, &e, "a failover could now lose recent commits: %s", why);
     } else {
-        report(d, &e, "acknowledged writes are on synchronous standbys again");
+        report(d, &e, "commits are stored on synchronous standbys again");
     }
 }
 
@@ -510,9 +530,9 @@ watch_data(const struct look *l)
 
     if (damage[0] != 0) {
         e.rule = RULE_DATA_DAMAGED;
-        report(d, &e, "%s has damaged data: %s", name, damage);
+        report(d, &e, "%s has corrupted data: %s", name, damage);
     } else {
-        report(d, &e, "no damage is known in the data of %s any more", name);
+        report(d, &e, "%s no longer has any known corrupted data", name);
     }
 }
 

@@ -30,16 +30,16 @@ add(const char *dir, const char *name, struct hook_files *out)
     if (name[strspn(name, NAME_CHARACTERS)] != 0 ||
         snprintf(file.name, sizeof file.name, "%s", name) >= (int)sizeof file.name ||
         !PATH_FORMAT(file.path, "%s/%s", dir, name)) {
-        return "not the name of a hook; allowed: up to 63 letters, digits and _.+-";
+        return "not a valid name for a hook; use up to 63 letters, digits and _.+-";
     }
     if (stat(file.path, &st) != 0 || !S_ISREG(st.st_mode) || (st.st_mode & 0111) == 0) {
-        return "not an executable file; allowed: programs only (chmod +x)";
+        return "not an executable file; make it executable with chmod +x, or remove it";
     }
     if (is_pre_promote && out->pre_promote.name[0] != 0) {
-        return "a second " PRE_PROMOTE "; allowed: one";
+        return "there is more than one hook named " PRE_PROMOTE "; keep only one";
     }
     if (!is_pre_promote && out->n == HOOK_FILES_MAX) {
-        return "too many hooks; allowed: 16";
+        return "too many hooks; the maximum is 16";
     }
     *(is_pre_promote ? &out->pre_promote : &out->at[out->n++]) = file;
     return NULL;
@@ -53,8 +53,11 @@ hook_files_read(const char *dir, struct hook_files *out, struct err *err)
     int rc = HA_OK;
 
     if (n < 0) {
-        return err_set(
-            err, HA_EINVAL, "HA_HOOKS=%s: %s; allowed: a readable directory", dir, strerror(errno));
+        return err_set(err,
+                       HA_EINVAL,
+                       "HA_HOOKS=%s: %s; it must be a readable directory",
+                       dir,
+                       strerror(errno));
     }
     memset(out, 0, sizeof *out);
     for (int i = 0; i < n; i++) {

@@ -114,7 +114,7 @@ hook_run_start(struct hook_run *run, const char *const argv[], const char *input
     struct pg_guarded guarded;
 
     if (run->child != NULL) {
-        return err_set(err, HA_EBUSY, "its last run has not ended");
+        return err_set(err, HA_EBUSY, "its previous run has not finished");
     }
     const int fd = open_input(input);
 

@@ -101,7 +101,7 @@ complain(struct receiver *r, const char *fault, const char *detail)
     r->hooks->n_failures++;
     (void)snprintf(r->problem,
                    sizeof r->problem,
-                   "%s failed at %s: %.120s",
+                   "%s failed to handle the event %s: %.120s",
                    r->file == NULL ? "the webhook" : r->file->name,
                    r->kind,
                    fault);
@@ -154,7 +154,7 @@ on_request_done(void *data, const char *fault)
                    "%s%.60s; %s",
                    fault == NULL ? "HTTP status " : "curl: ",
                    fault == NULL ? said : fault,
-                   is_last ? "the event is dropped" : "it is tried again");
+                   is_last ? "the event is dropped" : "Hawser will try again");
     complain(r, why, r->n_attempts > 0 && !is_last ? NULL : fault == NULL ? "" : said);
     if (is_last) {
         go_on(r);
@@ -204,7 +204,9 @@ make_room(struct receiver *r)
         return;
     }
     r->kind = r->kind != NULL ? r->kind : r->hooks->queue[r->next % HOOKS_QUEUE_MAX].kind;
-    complain(r, "too many events wait for it; the oldest are dropped", r->is_dropping ? NULL : "");
+    complain(r,
+             "too many events are queued for it, so the oldest are dropped",
+             r->is_dropping ? NULL : "");
     r->is_dropping = true;
     r->next++;
 }
@@ -373,7 +375,8 @@ on_close_timer(uv_timer_t *timer)
         return;
     }
     if (!is_done) {
-        hooks->host.on_log(LOG_LEVEL_WARN, "hook_failed", "the agent ends before its hooks do");
+        hooks->host.on_log(
+            LOG_LEVEL_WARN, "hook_failed", "the agent is exiting before its hooks have finished");
     }
     (void)uv_timer_stop(timer);
     hooks->closed(hooks->closed_data);

@@ -6,7 +6,8 @@
 #include "agent/core/io/rules.h"
 #include "store/state/voters.h"
 
-#define ASK_HACTL "`hactl status` says what to type."
+#define NO_PRIMARY "no primary, writes wait: "
+#define ASK_HACTL "Run `hactl status` to see what to do."
 
 void
 roster_make(struct roster *roster, const struct core *core)
@@ -44,14 +45,15 @@ outage_explain_minority(const struct roster *roster, struct cluster_event *out)
         }
     }
     out->rule = RULE_NONE;
-    (void)snprintf(out->text,
-                   sizeof out->text,
-                   "%s hears %zu of %zu members, which is no majority; no answer from %s. Start "
-                   "them, or repair the network. " ASK_HACTL,
-                   roster->core->config.name,
-                   roster->n_here,
-                   roster->n_voters,
-                   away);
+    (void)snprintf(
+        out->text,
+        sizeof out->text,
+        "%s can reach only %zu of %zu voting members, including itself, which is not a majority. "
+        "No response from %s. Start those members, or repair the network. " ASK_HACTL,
+        roster->core->config.name,
+        roster->n_here,
+        roster->n_voters,
+        away);
 }
 
 /* Only Raft's leader knows the governor's reason. Every member can tell two of them. */
@@ -68,14 +70,18 @@ governor_rule(const struct roster *roster, char *why, size_t size)
     }
     if (roster->holder != NULL && !s->is_vacant && s->declaration.failover == FAILOVER_DECLARED &&
         strcmp(roster->holder->member->address, s->declaration.primary) == 0) {
-        (void)snprintf(why, size, "%s, the declared primary, does not answer", holder);
+        (void)snprintf(why, size, "the chosen primary %s is unreachable", holder);
         return RULE_PRIMARY_LOST;
     }
     if (core->raft.is_ready && core->governor_rule != RULE_NONE) {
         (void)snprintf(why, size, "%s", core->governor_why);
         return core->governor_rule;
     }
-    (void)snprintf(why, size, "%s %s", holder, s->is_vacant ? "stepped down" : "does not answer");
+    (void)snprintf(why,
+                   size,
+                   "%s %s",
+                   holder,
+                   s->is_vacant ? "has stopped being the primary" : "is unreachable");
     return RULE_NONE;
 }
 
@@ -83,7 +89,7 @@ void
 outage_explain(const struct roster *roster, struct cluster_event *out)
 {
     const struct candidate *holder = roster->holder;
-    char why[200];
+    char why[400];
     uint16_t rule;
 
     if (holder != NULL && holder->is_fresh && !roster->core->state.is_vacant) {
@@ -101,9 +107,13 @@ outage_explain(const struct roster *roster, struct cluster_event *out)
     }
     const char *to_do = rule_to_do(rule);
 
+    /* An event is one line of the log. Advice that would be cut off is left to hactl status. */
+    if (sizeof NO_PRIMARY ".  " ASK_HACTL + strlen(why) + strlen(to_do) > sizeof out->text) {
+        to_do = "";
+    }
     (void)snprintf(out->text,
                    sizeof out->text,
-                   "no primary, writes wait: %s. %.200s%s" ASK_HACTL,
+                   NO_PRIMARY "%s. %s%s" ASK_HACTL,
                    why,
                    to_do,
                    to_do[0] == 0 ? "" : " ");

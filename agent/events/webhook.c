@@ -61,8 +61,8 @@ webhook_init_signer(struct webhook *out, const char *secret, struct err *err)
     if (secret[0] != 0 && !read_key(out, secret)) {
         return err_set(err,
                        HA_EINVAL,
-                       "HA_WEBHOOK_SECRET: not a key; allowed: at least %d characters, or "
-                       "whsec_ and at least %d bytes in base64",
+                       "HA_WEBHOOK_SECRET is not a valid key; use at least %d characters, or "
+                       "whsec_ followed by at least %d bytes in base64",
                        KEY_MIN,
                        KEY_MIN);
     }
@@ -81,8 +81,8 @@ webhook_init(struct webhook *out, const char *url, const char *secret, struct er
     if (!is_url(url)) {
         return err_set(err,
                        HA_EINVAL,
-                       "HA_WEBHOOK_URL: not a URL; allowed: https://HOST/PATH or http://HOST/PATH, "
-                       "in ASCII and without spaces");
+                       "HA_WEBHOOK_URL is not a valid URL; use https://HOST/PATH or "
+                       "http://HOST/PATH, in ASCII and without spaces");
     }
     const int rc = webhook_init_signer(out, secret, err);
 

@@ -14,7 +14,7 @@
 static const struct {
     const char *key;
     const char *lead; /* NULL = the severity */
-} LISTS[] = {{"began", NULL}, {"lasting", "STILL"}, {"ended", "OVER"}};
+} LISTS[] = {{"began", NULL}, {"lasting", "NOT RESOLVED YET"}, {"ended", "RESOLVED"}};
 
 static const char *
 text_of(const json_t *object, const char *key)
@@ -75,9 +75,9 @@ message_title(const json_t *news, char out[MESSAGE_TITLE_MAX])
                              MESSAGE_TITLE_MAX,
                              "%.30s: %s%.30s%s%.40s%s",
                              text_of(news, "cluster"),
-                             first == NULL            ? "a test message"
+                             first == NULL            ? "a test notification"
                              : message_is_alarm(news) ? ""
-                                                      : "over: ",
+                                                      : "resolved: ",
                              text_of(first, "code"),
                              subject[0] != 0 ? " (" : "",
                              subject,
@@ -127,7 +127,7 @@ put_finding(FILE *to, const json_t *finding, const char *lead, bool has_ended)
         put_line(to, "", text_of(finding, "risk"));
         put_line(to, "What to do: ", text_of(finding, "do"));
         if (strstr(text_of(finding, "do"), command) == NULL) {
-            put_line(to, "Type: ", command);
+            put_line(to, "Run: ", command);
         }
         (void)fprintf(to, "Since %.16s UTC; ", text_of(finding, "since"));
         put_plain(to, text_of(finding, "code"));
@@ -147,7 +147,7 @@ message_text(const json_t *news, size_t limit)
 
     REQUIRE(limit > 2 * TAIL_BYTES, "a message has room for a finding");
     if (json_is_true(json_object_get(news, "is_test"))) {
-        put_line(to, "This is a test message from ", text_of(news, "node"));
+        put_line(to, "This is a test notification from ", text_of(news, "node"));
     }
     for (size_t i = 0; i < HA_COUNT_OF(LISTS); i++) {
         const json_t *list = json_object_get(news, LISTS[i].key);
@@ -180,8 +180,8 @@ message_text(const json_t *news, size_t limit)
     }
     (void)snprintf(now, sizeof now, "%s", text_of(news, "now"));
     text_make_printable(now);
-    put_line(to, "Now: ", now);
-    (void)fputs(message_is_alarm(news) ? "For the whole state, type: hactl status\n" : "", to);
+    put_line(to, "Current status: ", now);
+    (void)fputs(message_is_alarm(news) ? "For the full status, run: hactl status\n" : "", to);
     REQUIRE(fclose(to) == 0, "there is memory");
     free(text);
     return whole;

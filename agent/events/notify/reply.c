@@ -92,13 +92,13 @@ reply_is_good(const struct reply *reply, char fault[REPLY_FAULT_MAX])
         long code; /* of curl */
         const char *text;
     } FAULTS[] = {
-        {6, "its name is not found"},
+        {6, "its host name cannot be resolved"},
         {7, "it refuses the connection, or cannot be reached"},
-        {28, "it does not answer in time"},
-        {35, "TLS fails"},
+        {28, "it does not respond in time"},
+        {35, "the TLS handshake fails"},
         {60, "its certificate is not trusted"},
-        {64, "it offers no TLS"},
-        {67, "it refuses the login"},
+        {64, "it does not support TLS"},
+        {67, "it rejects the login"},
     };
     const char *line = reply->last_line;
     char answer[QUOTE_MAX];
@@ -107,11 +107,11 @@ reply_is_good(const struct reply *reply, char fault[REPLY_FAULT_MAX])
     const long status = strtol(rest, NULL, 10);
 
     if (rest == line) {
-        (void)snprintf(fault, REPLY_FAULT_MAX, "curl has not run to its end");
+        (void)snprintf(fault, REPLY_FAULT_MAX, "curl did not finish");
     } else if (code == 0 || status >= 400) {
-        (void)snprintf(fault, REPLY_FAULT_MAX, "it answers with the status %ld", status);
+        (void)snprintf(fault, REPLY_FAULT_MAX, "it responds with the status %ld", status);
     } else {
-        (void)snprintf(fault, REPLY_FAULT_MAX, "curl ends with the status %ld", code);
+        (void)snprintf(fault, REPLY_FAULT_MAX, "curl exited with the status %ld", code);
     }
     for (size_t i = 0; i < HA_COUNT_OF(FAULTS); i++) {
         if (FAULTS[i].code == code) {
