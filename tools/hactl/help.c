@@ -78,7 +78,7 @@ print_overview(FILE *to)
     const struct option_row *row;
     const struct verb *verb;
 
-    (void)fputs("usage: hactl VERB [options]\n", to);
+    (void)fputs("usage: hactl COMMAND [options]\n", to);
     for (size_t i = 0; (verb = args_verb_at(i)) != NULL; i++) {
         const struct verb *next = args_verb_at(i + 1);
         const bool is_line_open = next != NULL && next->group == NULL && next->summary[0] == 0;
@@ -95,14 +95,17 @@ print_overview(FILE *to)
             print_entry(left, verb->summary, to);
         }
     }
-    (void)fputs("\nOptions of all verbs (hactl help options explains them):\n ", to);
+    (void)fputs("\nOptions for all commands (for details, run hactl help options):\n ", to);
     for (size_t i = 0; (row = options_row(i)) != NULL; i++) {
         if (row->variant == NULL) {
             (void)fprintf(to, " --%s", row->name);
         }
     }
-    (void)fputs("\nExit status: 0 yes, 1 no, 2 wrong usage, 3 no agent answers, 4 refused,\n"
-                "5 (status) not ready for a failover, 6 (status) writes fail beside a primary.\n",
+    (void)fputs("\n"
+                "Exit status: 0 for success, 1 if a check failed or an action has not finished,\n"
+                "2 for invalid arguments, 3 if the cluster does not respond, and 4 if the request\n"
+                "was refused. The status command also uses 5 (not ready for a failover) and\n"
+                "6 (there is a primary, but writes fail).\n",
                 to);
 }
 
@@ -115,7 +118,7 @@ verb_help(struct context *c)
     if (c->options.n_words == 0) {
         print_overview(c->out);
     } else if (strcmp(word, "options") == 0) {
-        print_options("Options of all verbs:\n", NULL, c->out);
+        print_options("Options for all commands:\n", NULL, c->out);
     } else if (args_check_verb(word, &err) == HA_OK) {
         const struct verb *verb = args_verb(word);
 

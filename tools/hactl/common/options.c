@@ -23,7 +23,8 @@ parse_seconds(const char *option, const char *text, int64_t *out_ms, struct err 
     if ((!is_span && *end != 0) || !(seconds >= 0.001) || seconds > DAY_S) {
         return err_set(err,
                        HA_EINVAL,
-                       "%s %s: allowed: seconds, more than 0, or a span such as 30m, up to a day",
+                       "%s %s: expected a number of seconds greater than 0, or a duration such as "
+                       "30m, of at most one day",
                        option,
                        text);
     }
@@ -54,7 +55,7 @@ static int
 take_number(const char *text, struct options *out, struct err *err)
 {
     if (!number_parse(text, INT64_MAX, &out->number)) {
-        return err_set(err, HA_EINVAL, "--number %s: allowed: a whole number", text);
+        return err_set(err, HA_EINVAL, "--number %s: expected a whole number", text);
     }
     out->has_number = true;
     return HA_OK;
@@ -71,7 +72,7 @@ take_color(const char *text, struct options *out, struct err *err)
             return HA_OK;
         }
     }
-    return err_set(err, HA_EINVAL, "--color %s: allowed: auto, always, never", text);
+    return err_set(err, HA_EINVAL, "--color %s: expected auto, always or never", text);
 }
 
 static int
@@ -88,7 +89,7 @@ take_format(const char *text, struct options *out, struct err *err)
             return HA_OK;
         }
     }
-    return err_set(err, HA_EINVAL, "--format %s: allowed: pretty, tsv, json, yaml", text);
+    return err_set(err, HA_EINVAL, "--format %s: expected pretty, tsv, json or yaml", text);
 }
 
 static int
@@ -119,8 +120,10 @@ static int
 add_edit(const char *text, bool is_parameter, struct options *out, struct err *err)
 {
     if (strchr(text, '=') == NULL || text[0] == '=' || out->n_edits == HACTL_EDITS_MAX) {
-        return err_set(
-            err, HA_EINVAL, "--set, --pg: allowed: NAME=VALUE, at most %d times", HACTL_EDITS_MAX);
+        return err_set(err,
+                       HA_EINVAL,
+                       "--set and --pg expect NAME=VALUE, and can be given at most %d times",
+                       HACTL_EDITS_MAX);
     }
     out->edits[out->n_edits++] = (struct config_edit){text, is_parameter};
     return HA_OK;
@@ -162,7 +165,7 @@ static int
 take_table(const char *text, struct options *out, struct err *err)
 {
     if (out->open.n_tables == HACTL_TABLES_MAX) {
-        return err_set(err, HA_EINVAL, "--table: allowed: at most %d times", HACTL_TABLES_MAX);
+        return err_set(err, HA_EINVAL, "--table can be given at most %d times", HACTL_TABLES_MAX);
     }
     out->open.tables[out->open.n_tables++] = text;
     return HA_OK;
@@ -172,10 +175,11 @@ static int
 take_extension(const char *text, struct options *out, struct err *err)
 {
     out->app.extensions[out->app.n_extensions++] = text;
-    return strpbrk(text, ", ") == NULL
-               ? HA_OK
-               : err_set(
-                     err, HA_EINVAL, "--extension: allowed: one name; repeat the option for more");
+    return strpbrk(text, ", ") == NULL ? HA_OK
+                                       : err_set(err,
+                                                 HA_EINVAL,
+                                                 "--extension expects one name. To create several "
+                                                 "extensions, repeat the option");
 }
 
 static int
@@ -184,7 +188,7 @@ take_dump_format(const char *text, struct options *out, struct err *err)
     out->open.is_custom = strcmp(text, "custom") == 0;
     return out->open.is_custom || strcmp(text, "plain") == 0
                ? HA_OK
-               : err_set(err, HA_EINVAL, "--format %s: allowed: plain, custom", text);
+               : err_set(err, HA_EINVAL, "--format %s: expected plain or custom", text);
 }
 
 #define IN(field) offsetof(struct options, field), NULL
@@ -194,88 +198,88 @@ take_dump_format(const char *text, struct options *out, struct err *err)
 
 static const struct option_row ROWS[] = {
     /* clang-format off */
-    {"json", 'j', NULL, ALL, IN(is_json), "print JSON"},
-    {"url", 'u', "URL[,URL]", ALL, IN(url), "agents to ask (default: HA_URL, else PRIMARY_IP, REPLICAS_IP, WITNESS_IPS, READER_IPS and NODE_IP with HA_HTTP_PORT, else 127.0.0.1:8008)"},
-    {"timeout", 0, "SECONDS", ALL, BY(take_timeout), "total time to wait (default 60)"},
-    {"force", 0, NULL, ALL, IN(is_forced), "do not ask. Required by accept and by failover --dead, which may lose writes, as promote-cluster and demote-cluster then may; declare records a lower --number; restart --at replaces a schedule"},
-    {"color", 0, "auto|always|never", ALL, BY(take_color), "when to use colors"},
-    {"help", 'h', NULL, ALL, IN(wants_help), "print the list of verbs, or the help of one"},
-    {"version", 'V', NULL, ALL, IN(wants_version), "print the version of hactl"},
-    {"config-file", 0, "FILE", ALL, IN(config_file), "patronictl's option, also -c before the verb; the file is not read"},
+    {"json", 'j', NULL, ALL, IN(is_json), "Print the output as JSON."},
+    {"url", 'u', "URL[,URL]", ALL, IN(url), "The URLs of the Hawser agents to contact. The default is HA_URL. Without that variable, hactl uses the addresses in PRIMARY_IP, REPLICAS_IP, WITNESS_IPS, READER_IPS and NODE_IP with the port HA_HTTP_PORT, or 127.0.0.1:8008 if none is set."},
+    {"timeout", 0, "SECONDS", ALL, BY(take_timeout), "The maximum total time to wait (default: 60)."},
+    {"force", 0, NULL, ALL, IN(is_forced), "Do not ask for confirmation. This option is required by `accept` and `failover --dead`, which can lose data, and it allows `promote-cluster` and `demote-cluster` to lose data. It also lets `declare` record a lower `--number`, and lets `restart --at` replace a scheduled restart."},
+    {"color", 0, "auto|always|never", ALL, BY(take_color), "When to use colors in the output."},
+    {"help", 'h', NULL, ALL, IN(wants_help), "List all commands, or show the help of one command."},
+    {"version", 'V', NULL, ALL, IN(wants_version), "Print the version of hactl."},
+    {"config-file", 0, "FILE", ALL, IN(config_file), "Accepted for compatibility with patronictl (also as -c before the command). The file is not read."},
 
-    {"watch", 'w', "[SECONDS]", SOME, BY(take_watch), "repeat, by default every second"},
-    {"watch-slowly", 'W', NULL, SOME, BY(take_slow_watch), "repeat every 2 seconds"},
-    {"verbose", 'v', NULL, SOME, IN(is_verbose), "also show the agents' own terms: lease, Raft, declaration, reign, level and rule numbers"},
-    {"format", 'f', "pretty|tsv|json|yaml", "/table", BY(take_format), "how to print patronictl's table"},
-    {"extended", 'e', NULL, SOME, IN(is_extended), "show the columns that are empty, too"},
-    {"timestamp", 't', NULL, SOME, IN(has_timestamp), "print the time first"},
-    {"follow", 'f', NULL, SOME, IN(is_following), "keep printing new lines"},
-    {"node", 0, "NODE", SOME, IN(node), "ask the agent of this member only"},
-    {"tail", 0, "N", SOME, IN(tail), "only the last N"},
-    {"weakened", 0, "TEXT", SOME, IN(weakened), "record an event policy_weakened instead, as a deployment does"},
-    {"postgres", 0, NULL, SOME, IN(with_postgres), "with the last 500 lines of each PostgreSQL; they quote statements and data, so this needs the operator's secret"},
+    {"watch", 'w', "[SECONDS]", SOME, BY(take_watch), "Refresh the output at this interval (default: every second)."},
+    {"watch-slowly", 'W', NULL, SOME, BY(take_slow_watch), "Refresh the output every 2 seconds."},
+    {"verbose", 'v', NULL, SOME, IN(is_verbose), "Also show internal details for debugging, such as the state of the Raft consensus, the protocol version and rule numbers."},
+    {"format", 'f', "pretty|tsv|json|yaml", "/table", BY(take_format), "The output format of the table, as in patronictl."},
+    {"extended", 'e', NULL, SOME, IN(is_extended), "Also show the columns that are empty."},
+    {"timestamp", 't', NULL, SOME, IN(has_timestamp), "Print the current time before the table."},
+    {"follow", 'f', NULL, SOME, IN(is_following), "Keep printing new log lines as they arrive."},
+    {"node", 0, "NODE", SOME, IN(node), "Send the request only to this machine."},
+    {"tail", 0, "N", SOME, IN(tail), "Show only the last N entries."},
+    {"weakened", 0, "TEXT", SOME, IN(weakened), "Instead of listing events, record a policy_weakened event with this text. The deployment script uses this option when a change reduces the cluster's protection."},
+    {"postgres", 0, NULL, SOME, IN(with_postgres), "Also show the last 500 lines of each PostgreSQL log. These logs can contain SQL statements and data, so this option needs the operator secret (HA_OPERATOR_SECRET_FILE)."},
 
-    {"candidate", 0, "NODE", SOME, IN(candidate), "the member that takes over"},
-    {"after", 0, "TIMELINE:LSN", SOME, IN(after), "the other site's last record, as its demote-cluster has printed it; it must have been replayed here"},
-    {"leader", 0, "NODE", SOME, IN(leader), "only if this member is the primary; also --primary and --master"},
+    {"candidate", 0, "NODE", SOME, IN(candidate), "The machine that should become the primary."},
+    {"after", 0, "TIMELINE:LSN", SOME, IN(after), "The position of the other site's last change, as printed there by `hactl demote-cluster`. This cluster must have applied that change before it is promoted."},
+    {"leader", 0, "NODE", SOME, IN(leader), "Continue only if this machine is the current primary. The options --primary and --master mean the same."},
     {"primary", 0, "NODE", SOME, IN(leader), NULL},
     {"master", 0, "NODE", SOME, IN(leader), NULL},
-    {"dead", 0, "NODE[,NODE]", SOME, IN(dead), "the members that are permanently lost"},
-    {"at", 0, "TIME", SOME, BY(take_at), "the agents do it once, at that time: 2027-01-31T03:00+01:00, 03:00Z, +10min (s, min, h, d) or now; a time without a zone is local; also --scheduled"},
+    {"dead", 0, "NODE[,NODE]", SOME, IN(dead), "The machines that are permanently lost."},
+    {"at", 0, "TIME", SOME, BY(take_at), "Schedule the action to run once at this time, such as 2027-01-31T03:00+01:00, 03:00Z, +10min (the units are s, min, h and d) or now. A time without a time zone is local time. The option --scheduled means the same."},
     {"scheduled", 0, "TIME", SOME, BY(take_at), NULL},
-    {"wait", 0, NULL, SOME, IN(is_waiting), "wait until it has taken effect: the declared primary accepts writes, all agents that answer know of a pause, or the new data stream (for as long as that takes, unless --timeout is given); a restart and a switchover always wait"},
-    {"number", 0, "N", SOME, BY(take_number), "the deploy counter (HA_DECLARATION); a lower number than the recorded one has no effect, but with --force it becomes the recorded one, which is the way back from a number that is too high"},
-    {"role", 'r', "primary|replica|any", SOME, IN(role), "only members with this role; leader means primary, and standby means replica"},
-    {"pending", 0, NULL, SOME, IN(is_pending), "only the servers whose settings wait for it"},
-    {"in-place", 0, NULL, SOME, IN(is_in_place), "with --pending: the primary keeps its role, also with HA_FAILOVER=auto"},
-    {"pg-version", 0, "VERSION", SOME, IN(pg_version), "only the servers that are older, such as 15.14"},
-    {"any", 0, NULL, SOME, IN(is_any), "only one of them, a standby if possible"},
+    {"wait", 0, NULL, SOME, IN(is_waiting), "Wait until the change has taken effect, for example until the new primary accepts writes, or until all reachable machines have applied a pause. When a standby is rebuilt, wait until it is replicating, with no limit unless you set --timeout. The `restart` and `switchover` commands always wait."},
+    {"number", 0, "N", SOME, BY(take_number), "A counter that increases with each deployment (HA_DECLARATION). Hawser ignores a request whose number is lower than the recorded one. If the recorded number is too high by mistake, add --force to replace it with this one."},
+    {"role", 'r', "primary|replica|any", SOME, IN(role), "Select only the servers with this role. You can also write `leader` for `primary`, and `standby` for `replica`."},
+    {"pending", 0, NULL, SOME, IN(is_pending), "Restart only the servers that need a restart to apply changed settings."},
+    {"in-place", 0, NULL, SOME, IN(is_in_place), "With --pending, restart the primary instead of moving its role to a standby, even with HA_FAILOVER=auto."},
+    {"pg-version", 0, "VERSION", SOME, IN(pg_version), "Restart only the servers that run a PostgreSQL version older than this one, such as 15.14."},
+    {"any", 0, NULL, SOME, IN(is_any), "Restart only one of the selected servers, preferably a standby."},
 
-    {"full", 0, NULL, SOME, IN(is_full), "copy all files, not only those that have changed"},
-    {"time", 0, "TIME", SOME, BY(take_time), "2027-01-31T14:29:59+01:00, '14:30 Europe/Madrid', 'yesterday 9:00', '10 minutes ago' or latest; a time without a zone is local"},
-    {"idle", 0, "SECONDS", SOME, BY(take_idle), "open: remove the copy after so long without a session (default 3600)"},
-    {"table", 0, "NAME", SOME, BY(take_table), "dump: only this table, as NAME or SCHEMA.NAME; may be repeated"},
-    {"format", 0, "plain|custom", "/dump", BY(take_dump_format), "dump: SQL for psql (default), or an archive for pg_restore"},
+    {"full", 0, NULL, SOME, IN(is_full), "Copy all files, not only those that have changed."},
+    {"time", 0, "TIME", SOME, BY(take_time), "The point in time to restore, such as 2027-01-31T14:29:59+01:00, '14:30 Europe/Madrid', 'yesterday 9:00', '10 minutes ago' or latest. A time without a time zone is local time."},
+    {"idle", 0, "SECONDS", SOME, BY(take_idle), "For `backups open`: delete the temporary copy after it has had no connections for this long (default: 3600)."},
+    {"table", 0, "NAME", SOME, BY(take_table), "For `backups dump`: dump only this table, given as NAME or SCHEMA.NAME. You can repeat this option."},
+    {"format", 0, "plain|custom", "/dump", BY(take_dump_format), "For `backups dump`: write SQL for psql (plain, the default), or an archive for pg_restore (custom)."},
 
-    {"dry-run", 0, NULL, SOME, IN(is_dry_run), "check the change and show it, but do not make it"},
-    {"on", 0, "NODE", SOME, IN(on), "for this member only"},
-    {"role", 0, "primary|standby", "/scope", IN(role), "for the primary only, or for each standby"},
-    {"set", 's', "NAME=VALUE", SOME, BY(take_set), "set a key, such as ttl=4; the value null removes it"},
-    {"pg", 'p', "NAME=VALUE", SOME, BY(take_pg), "the same below postgresql.parameters"},
-    {"apply", 0, "FILE", SOME, IN(apply_file), "merge this YAML; - is standard input"},
-    {"replace", 0, "FILE", SOME, IN(replace_file), "replace everything with this YAML"},
-    {"quiet", 'q', NULL, SOME, IN(is_quiet), "do not show the differences"},
+    {"dry-run", 0, NULL, SOME, IN(is_dry_run), "Check and show the change, but do not apply it."},
+    {"on", 0, "NODE", SOME, IN(on), "Apply the setting only to this machine."},
+    {"role", 0, "primary|standby", "/scope", IN(role), "Apply the setting only to the primary, or only to the standbys."},
+    {"set", 's', "NAME=VALUE", SOME, BY(take_set), "Set a configuration key, such as ttl=4. The value null removes the key."},
+    {"pg", 'p', "NAME=VALUE", SOME, BY(take_pg), "Set a PostgreSQL parameter, such as work_mem=8MB. This is short for --set postgresql.parameters.NAME=VALUE."},
+    {"apply", 0, "FILE", SOME, IN(apply_file), "Merge this YAML file into the configuration. Use - for standard input."},
+    {"replace", 0, "FILE", SOME, IN(replace_file), "Replace the whole configuration with this YAML file."},
+    {"quiet", 'q', NULL, SOME, IN(is_quiet), "Do not show the differences."},
 
-    {"check", 0, NULL, SOME, IN(upgrade.is_check), "run all checks while the primary runs, and change nothing"},
-    {"hold", 0, NULL, SOME, IN(upgrade.is_hold), "stop after pg_upgrade, while the way back is still open"},
-    {"mode", 0, "link|clone|copy", SOME, IN(upgrade.mode), "how pg_upgrade gets the files (default: link, without a standby copy)"},
-    {"one-copy", 0, NULL, SOME, IN(upgrade.allows_one_copy), "commit without a standby until one is copied; full standbys remove their old data"},
-    {"undo", 0, NULL, SOME, IN(upgrade.is_undo), "go back to the old version, unless the new one may have acknowledged a write"},
-    {"finish", 0, NULL, SOME, IN(upgrade.is_finish), "remove the old data on all members"},
+    {"check", 0, NULL, SOME, IN(upgrade.is_check), "Run all checks while the primary keeps running, and change nothing."},
+    {"hold", 0, NULL, SOME, IN(upgrade.is_hold), "Stop after pg_upgrade, while you can still return to the old version."},
+    {"mode", 0, "link|clone|copy", SOME, IN(upgrade.mode), "How pg_upgrade transfers the data files. The default is link, or copy if the cluster has no standby."},
+    {"one-copy", 0, NULL, SOME, IN(upgrade.allows_one_copy), "Let applications write before a standby has copied the upgraded data. Those commits are lost if the primary's disk fails in the meantime. A standby that lacks disk space also deletes its old data first."},
+    {"undo", 0, NULL, SOME, IN(upgrade.is_undo), "Return to the old version. This is refused if the new version might already have accepted a write."},
+    {"finish", 0, NULL, SOME, IN(upgrade.is_finish), "Delete the old version's data on all machines."},
 
-    {"undo", 0, NULL, "/app", IN(upgrade.is_undo), "put back the database that was replaced last"},
-    {"finish", 0, NULL, "/app", IN(upgrade.is_finish), "drop the replaced databases"},
-    {"locale", 0, "NAME", SOME, IN(app.locale), "alter: a locale such as C, or a language such as de-DE"},
-    {"extension", 0, "NAME", SOME, BY(take_extension), "alter: create this extension; may be repeated"},
-    {"drop-data", 0, NULL, SOME, IN(app.drops_data), "remove: also drop the database and the role"},
+    {"undo", 0, NULL, "/app", IN(upgrade.is_undo), "For `app restore`: switch back to the database that was replaced most recently."},
+    {"finish", 0, NULL, "/app", IN(upgrade.is_finish), "For `app restore`: drop the replaced databases that were kept."},
+    {"locale", 0, "NAME", SOME, IN(app.locale), "For `app alter`: the new locale of the database, such as C, or a language such as de-DE."},
+    {"extension", 0, "NAME", SOME, BY(take_extension), "For `app alter`: create this extension. You can repeat this option."},
+    {"drop-data", 0, NULL, SOME, IN(app.drops_data), "For `app remove`: also drop the database and its role."},
 
-    {"member", 'm', "NODE", SOME, IN(member), "this member"},
-    {"read-only", 0, NULL, SOME, IN(is_read_only), "prefer a standby"},
-    {"command", 'c', "SQL", SOME, IN(query.command), "the statements"},
-    {"file", 'f', "FILE", SOME, IN(query.file), "a file with the statements; - is standard input"},
-    {"format", 0, "pretty|tsv|json|yaml", "/rows", BY(take_format), "how to print the rows (default tsv)"},
-    {"delimiter", 0, "TEXT", SOME, IN(query.delimiter), "between the columns of tsv"},
-    {"pinned", 0, NULL, SOME, IN(query.is_pinned), "ignore the role, search_path, time limits and read-only mode that the database has set"},
-    {"password", 0, NULL, SOME, IN(query.asks_password), "ask for the role's password"},
-    {"user", 'U', "ROLE", SOME, IN(uri.user), "the role (default: POSTGRES_USER, else postgres); query also takes --username"},
+    {"member", 'm', "NODE", SOME, IN(member), "Use the server on this machine."},
+    {"read-only", 0, NULL, SOME, IN(is_read_only), "Prefer a standby to the primary."},
+    {"command", 'c', "SQL", SOME, IN(query.command), "The SQL statements to run."},
+    {"file", 'f', "FILE", SOME, IN(query.file), "Read the SQL statements from this file. Use - for standard input."},
+    {"format", 0, "pretty|tsv|json|yaml", "/rows", BY(take_format), "The output format of the rows (default: tsv)."},
+    {"delimiter", 0, "TEXT", SOME, IN(query.delimiter), "The text that separates the columns in the tsv format."},
+    {"pinned", 0, NULL, SOME, IN(query.is_pinned), "Ignore the role, search_path, timeouts and read-only mode that are set as defaults for the database."},
+    {"password", 0, NULL, SOME, IN(query.asks_password), "Prompt for the role's password."},
+    {"user", 'U', "ROLE", SOME, IN(uri.user), "The PostgreSQL role to log in as (default: POSTGRES_USER, or postgres if that is not set). The `query` command also accepts --username."},
     {"username", 0, "ROLE", SOME, IN(uri.user), NULL},
-    {"database", 'd', "NAME", SOME, IN(uri.database), "the database (default: POSTGRES_DB, else POSTGRES_USER, else postgres); query and backups also take --dbname"},
+    {"database", 'd', "NAME", SOME, IN(uri.database), "The database to use (default: POSTGRES_DB, then POSTGRES_USER, then postgres). The `query` and `backups` commands also accept --dbname."},
     {"dbname", 0, "NAME", SOME, IN(uri.database), NULL},
-    {"format", 0, "DRIVER", "/driver", IN(uri.format), "libpq, psycopg, asyncpg, jdbc, npgsql or node; without it, a URI that most drivers read"},
-    {"gateway", 0, "HOST:PORT", SOME, IN(uri.gateway), "lead to this gateway instead of the servers; several with commas"},
-    {"ca-file", 0, "FILE", SOME, IN(uri.ca_file), "where the client has the output of hactl ca"},
-    {"sslmode", 0, "MODE", SOME, IN(uri.sslmode), "as in libpq (default: verify-full with --ca-file, else require)"},
-    {"libpq", 0, "MAJOR", SOME, IN(uri.libpq), "the version of the client's libpq (default: that of the servers)"},
+    {"format", 0, "DRIVER", "/driver", IN(uri.format), "Format the output for this driver: libpq, psycopg, asyncpg, jdbc, npgsql or node. By default, hactl prints a URI that most drivers accept."},
+    {"gateway", 0, "HOST:PORT", SOME, IN(uri.gateway), "Connect through this proxy instead of directly to the servers. Separate several proxies with commas."},
+    {"ca-file", 0, "FILE", SOME, IN(uri.ca_file), "The path, on the client's machine, of the CA file that you saved from `hactl ca`."},
+    {"sslmode", 0, "MODE", SOME, IN(uri.sslmode), "The TLS mode, as in libpq (default: verify-full with --ca-file, and require without it)."},
+    {"libpq", 0, "MAJOR", SOME, IN(uri.libpq), "The major version of the client's libpq (default: the version of the servers)."},
     /* clang-format on */
 };
 
