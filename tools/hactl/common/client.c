@@ -112,12 +112,13 @@ client_check_secret(const struct agents *agents, struct err *err)
     if (choose_role(&client->secrets, HTTP_ROLE_OBSERVER) != HTTP_ROLE_ANYONE) {
         return HA_OK;
     }
-    return err_set(err,
-                   HA_EINVAL,
-                   "a request must be signed: HA_OBSERVER_SECRET_FILE (to read), "
-                   "HA_OPERATOR_SECRET_FILE (to change) or HA_BREAKGLASS_SECRET_FILE (to recover) "
-                   "must name the file that the agents have; where they have none, "
-                   "HA_CLUSTER_SECRET_FILE or POSTGRES_PASSWORD_FILE");
+    return err_set(
+        err,
+        HA_EINVAL,
+        "this command needs a secret to authenticate with the cluster. Set HA_OBSERVER_SECRET_FILE "
+        "(to read), HA_OPERATOR_SECRET_FILE (to make changes) or HA_BREAKGLASS_SECRET_FILE (to "
+        "recover) to a file with the same secret that the agents have. If the agents have none of "
+        "these, set HA_CLUSTER_SECRET_FILE or POSTGRES_PASSWORD_FILE");
 }
 
 char *
@@ -135,8 +136,8 @@ client_issue(const struct client *client, const char *name, struct err *err)
     } else if (secret->len == 0) {
         (void)err_set(err,
                       HA_EINVAL,
-                      "a certificate is issued with the cluster secret: set "
-                      "HA_CLUSTER_SECRET_FILE, or run this in a member's container");
+                      "issuing a certificate requires the cluster secret. Set "
+                      "HA_CLUSTER_SECRET_FILE, or run this command in a member's container");
     } else if (trust_authority_derive(
                    (const uint8_t *)secret->bytes, secret->len, &authority, err) == HA_OK &&
                trust_issue(&authority, &subject, material.key, time(NULL), &material.cert, err) ==
@@ -179,7 +180,8 @@ warn(struct client *client, const char *url, const struct call_result *result)
         !client->has_warned_unverified) {
         client->has_warned_unverified = true;
         (void)fprintf(client->warnings,
-                      "hactl: warning: the agents are not verified: %s\n",
+                      "hactl: warning: cannot verify the agents' TLS certificates, so their "
+                      "responses might be forged: %s\n",
                       client->secrets_err.code != HA_OK
                           ? client->secrets_err.text
                           : "set HA_TLS_CA_FILE or HA_OBSERVER_SECRET_FILE");
@@ -187,8 +189,8 @@ warn(struct client *client, const char *url, const struct call_result *result)
     if (llabs(result->clock_ahead_s) > CLOCK_WARN_S && !client->has_warned_clock) {
         client->has_warned_clock = true;
         (void)fprintf(client->warnings,
-                      "hactl: warning: this clock is %lld s %s that of %s: synchronize the clocks "
-                      "(NTP); requests are signed with the agent's time\n",
+                      "hactl: warning: this machine's clock is %lld s %s the clock of %s. hactl "
+                      "compensates for that, but you should synchronize the clocks with NTP\n",
                       llabs(result->clock_ahead_s),
                       result->clock_ahead_s > 0 ? "ahead of" : "behind",
                       url);
@@ -201,7 +203,8 @@ take(struct client *client, const char *url, struct call *call, struct answer *o
 {
     const struct call_result *result = call_result(call);
 
-    *out = (struct answer){.url = url, .client = client, .error = "no answer in time"};
+    *out =
+        (struct answer){.url = url, .client = client, .error = "the agent did not respond in time"};
     if (result != NULL) {
         const json_t *ca = json_object_get(result->json, "ca");
 

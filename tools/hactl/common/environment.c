@@ -57,7 +57,8 @@ add_agent(struct agents *out, const char *word, const char *port, struct err *er
         }
     }
     if (out->n == HACTL_AGENTS_MAX) {
-        return err_set(err, HA_EINVAL, "more than %d agents are named", HACTL_AGENTS_MAX);
+        return err_set(
+            err, HA_EINVAL, "too many agent addresses: the limit is %d", HACTL_AGENTS_MAX);
     }
     memcpy(out->urls[out->n++], url, sizeof url);
     return HA_OK;
@@ -230,7 +231,7 @@ check_client_files(struct err *err)
         if (path != NULL && access(path, R_OK) != 0) {
             return err_set(err,
                            HA_EINVAL,
-                           "%s=%s: %s; allowed: a PEM file that can be read",
+                           "%s=%s: %s. Set it to a readable PEM file",
                            names[i],
                            path,
                            strerror(errno));

@@ -207,9 +207,10 @@ add_document_versions(json_t *best, const struct answers *answers)
             (void)json_array_append_new(json_object_get(best, "drift"), json_pack("{s:s, s:s, s:s, s:o, s:s}",
                 "code", "document_behind",
                 "address", picture_text(m, "address"), "name", picture_text(m, "name"), "what",
-                json_sprintf("it has version %lld of the declared settings, not %lld", version,
-                             newest),
-                "do", "Nothing: it catches up. If this lasts, `hactl explain NODE` says why."));
+                json_sprintf("it has version %lld of the cluster's settings, but the latest "
+                             "version is %lld", version, newest),
+                "do", "The member should catch up automatically. If it does not, run "
+                      "`hactl explain NODE` to see why."));
             /* clang-format on */
         }
     }
@@ -279,8 +280,11 @@ picture_reason(const struct answers *answers, const json_t *best, char *out, siz
         why = picture_text(self, "why");
         rule = picture_int(self, "rule");
         if (picture_text(best, "raft.leader")[0] == 0) {
-            (void)snprintf(
-                out, size, "the agents have no majority%s%s", why[0] == 0 ? "" : "; ", why);
+            (void)snprintf(out,
+                           size,
+                           "no majority of the members is reachable%s%s",
+                           why[0] == 0 ? "" : "; ",
+                           why);
             return;
         }
     }

@@ -122,7 +122,7 @@ select_members(const struct change *ch,
             add(ch, answers, m, out);
         } else {
             (void)fprintf(ch->context->err,
-                          "hactl: warning: %s does not answer, and is left out\n",
+                          "hactl: warning: skipping %s, because it does not respond\n",
                           picture_word(m, "name"));
         }
     }
@@ -145,7 +145,9 @@ selection_make(struct change *ch, int n_words, bool keeps_silent, struct selecti
         return change_report(ch, EXIT_UNREACHABLE, "");
     }
     select_members(ch, &answers, n_words, keeps_silent, out);
-    change_note(ch, "none of these members has that role, and answers");
+    change_note(ch,
+                "none of the selected members both has that role and responds. To see the members, "
+                "run: hactl status");
     for (int i = n_words - 1; i >= selection_skip_cluster(o, n_words, picture); i--) {
         if (picture_member(picture, o->words[i]) == NULL) {
             selection_refuse(ch, picture, o->words[i]);
@@ -185,7 +187,8 @@ selection_one(const struct options *o, const json_t *picture, struct err *err)
     const json_t *m = leader[0] == 0 ? NULL : picture_member(picture, leader);
 
     if (role == ROLE_UNKNOWN || (o->role != NULL && o->member != NULL)) {
-        (void)err_set(err, HA_EINVAL, "--role: " ROLES_ALLOWED "; but not with --member");
+        (void)err_set(
+            err, HA_EINVAL, "--role: " ROLES_ALLOWED "; you cannot combine --role with --member");
         return NULL;
     }
     if (o->member != NULL) {
@@ -197,9 +200,12 @@ selection_one(const struct options *o, const json_t *picture, struct err *err)
                       picture_member_hint(picture, o->member));
     } else if (role == ROLE_STANDBY || (role == ROLE_ANY && m == NULL)) {
         m = any_standby(picture);
-        (void)err_set(err, HA_ENOTFOUND, "no standby streams");
+        (void)err_set(
+            err, HA_ENOTFOUND, "no standby is replicating. To see why, run: hactl status");
     } else {
-        (void)err_set(err, HA_ENOTFOUND, "no primary: hactl status says why, and what to do");
+        (void)err_set(err,
+                      HA_ENOTFOUND,
+                      "there is no primary. To see the cause and the fix, run: hactl status");
     }
     return is_database(m) ? m : NULL;
 }

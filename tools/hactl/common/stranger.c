@@ -33,8 +33,8 @@ stranger_say(const struct answer *answer, const char *verb, char *out, size_t si
         ask_version(answer, version);
         (void)snprintf(out,
                        size,
-                       "the agent has version %s and does not know what `hactl %s` of version %s "
-                       "asks for: update the agent, or use the hactl of its image",
+                       "the agent (version %s) does not support `hactl %s` of version %s. Update "
+                       "the agent, or use the hactl from the agent's image",
                        version,
                        verb,
                        HAWSER_VERSION);
@@ -43,8 +43,8 @@ stranger_say(const struct answer *answer, const char *verb, char *out, size_t si
     if (lacks != NULL) {
         (void)snprintf(out,
                        size,
-                       "the agent has version %s and does not say \"%s\", which hactl %s goes by: "
-                       "use the hactl of the agent's image",
+                       "the agent (version %s) does not report \"%s\", which hactl %s needs. Use "
+                       "the hactl from the agent's image",
                        picture_word(answer->json, "agent.version"),
                        lacks,
                        HAWSER_VERSION);
@@ -56,7 +56,7 @@ stranger_say(const struct answer *answer, const char *verb, char *out, size_t si
 const char *
 stranger_reason(const struct context *c, const struct answer *a)
 {
-    static char text[320];
+    static char text[512];
 
     if (stranger_say(a, c->options.verb, text, sizeof text)) {
         return text;
@@ -64,7 +64,7 @@ stranger_reason(const struct context *c, const struct answer *a)
     if (a->json != NULL && picture_text(a->json, "text")[0] != 0) {
         return picture_text(a->json, "text");
     }
-    return a->error[0] != 0 ? a->error : "an unexpected answer";
+    return a->error[0] != 0 ? a->error : "the agent sent an unexpected response";
 }
 
 /* Nobody answered: what each said instead. */

@@ -60,7 +60,7 @@ add_cases(struct change *ch, const struct answers *answers, const json_t *m, jso
     }
     if (page == NULL) {
         (void)fprintf(ch->context->err,
-                      "hactl: what %s keeps is not known: %s\n",
+                      "hactl: could not get the list of saved commits from %s: %s\n",
                       picture_word(m, "name"),
                       ch->text);
     }
@@ -113,7 +113,7 @@ print_cases(const json_t *cases, FILE *to)
         "Case", "Member", "TL", "Fork", "Commits", "First", "Last", "Kept", "MB"};
     struct table t;
 
-    table_init(&t, "Commits that are not in the cluster's history");
+    table_init(&t, "Commits that the current primary does not have");
     for (size_t i = 0; i < HA_COUNT_OF(HEADS); i++) {
         table_column(&t, HEADS[i], i == 2 || i == 4 || i == 8);
     }
@@ -143,18 +143,21 @@ print_cases(const json_t *cases, FILE *to)
 
         if (!picture_bool(c, "is_saved")) {
             (void)fprintf(to,
-                          "Not saved on %s: %s. Change that, or type: hactl diverged discard %s\n",
+                          "%s could not save its diverged commits: %s. Fix the cause, or "
+                          "permanently delete those commits with: hactl diverged discard %s\n",
                           picture_word(c, "node"),
                           picture_word(c, "obstacle"),
                           picture_word(c, "id"));
-            (void)fprintf(
-                to, "Until then %s waits, and does not rejoin.\n", picture_word(c, "node"));
+            (void)fprintf(to,
+                          "Until then, %s does not rejoin the cluster as a standby.\n",
+                          picture_word(c, "node"));
         } else if (picture_int(c, "data_bytes") != 0) {
             (void)fprintf(
-                to, "To read the rows, type: hactl diverged open %s\n", picture_word(c, "id"));
+                to, "To read the saved rows, run: hactl diverged open %s\n", picture_word(c, "id"));
         } else if (picture_text(c, "why_no_data")[0] != '\0') {
             (void)fprintf(to,
-                          "Case %s on %s has no rows to read, only the WAL beyond the fork: %s.\n",
+                          "You cannot query the rows of case %s on %s, because only the WAL of "
+                          "these commits was saved: %s.\n",
                           picture_word(c, "id"),
                           picture_word(c, "node"),
                           picture_text(c, "why_no_data"));
@@ -191,7 +194,8 @@ print_relations(const json_t *relations, FILE *to)
         table_cell(&t,
                    1,
                    "%s",
-                   picture_bool(r, "is_new") ? "(made after the fork)" : picture_word(r, "name"));
+                   picture_bool(r, "is_new") ? "(created after the servers diverged)"
+                                             : picture_word(r, "name"));
         table_cell(&t, 2, "%s", picture_number(r, "commits"));
     }
     table_print(&t, to);
@@ -229,7 +233,8 @@ print_case(json_t *page, FILE *to)
     }
     if (picture_bool(page, "is_saved")) {
         (void)fprintf(to,
-                      "These are %zu of %s commits. On %s, pg_waldump reads all in %s/wal\n",
+                      "Showing %zu of %s commits. To see all of them, run pg_waldump on %s, on the "
+                      "files in %s/wal\n",
                       json_array_size(transactions),
                       picture_number(page, "commits"),
                       picture_word(page, "node"),
@@ -264,12 +269,12 @@ act(struct change *ch, const json_t *c, const char *action)
 {
     const char *id = picture_text(c, "id");
     const char *node = picture_word(c, "node");
-    char done[sizeof ch->text];
+    char done[sizeof ch->text + 512];
     json_t *reply = NULL;
 
     if (strcmp(action, "discard") == 0 &&
         !change_confirm(ch,
-                        "Remove the %s commits of case %s from %s for good?",
+                        "Permanently delete the %s saved commits of case %s from %s?",
                         picture_number(c, "commits"),
                         id,
                         node)) {
@@ -281,14 +286,16 @@ act(struct change *ch, const json_t *c, const char *action)
     const enum exit_status status = change_ask(ch, PATH, body, &reply);
 
     if (strcmp(action, "open") == 0) {
-        (void)snprintf(done,
-                       sizeof done,
-                       "open, read-only. On %s, type: psql -h %s -p 5432 -U %s\n"
-                       "pg_dump takes the same options. Afterwards: hactl diverged close %s",
-                       node,
-                       picture_word(reply, "socket_dir"),
-                       picture_word(reply, "user"),
-                       id);
+        (void)snprintf(
+            done,
+            sizeof done,
+            "The saved data is open, read-only. To query it, run on %s: psql -h %s -p 5432 -U %s\n"
+            "pg_dump accepts the same options. When you have finished, run: hactl diverged close "
+            "%s",
+            node,
+            picture_word(reply, "socket_dir"),
+            picture_word(reply, "user"),
+            id);
     } else {
         (void)snprintf(done, sizeof done, "%s: %s", node, picture_word(reply, "text"));
     }
@@ -318,8 +325,11 @@ act_on_all(struct change *ch, const json_t *cases, const char *action, const cha
         status = is_discard && status == EXIT_YES ? act(ch, c, action) : status;
     }
     if (best == NULL) {
-        return change_fail(
-            ch, EXIT_REFUSED, "no member has a case %.40s; hactl diverged lists them", id);
+        return change_fail(ch,
+                           EXIT_REFUSED,
+                           "no member has saved commits with the case ID %.40s. To list the cases, "
+                           "run: hactl diverged",
+                           id);
     }
     if (is_discard) {
         return status;
@@ -367,7 +377,8 @@ verb_diverged(struct context *c)
     } else if (json_array_size(cases) > 0) {
         print_cases(cases, c->out);
     } else if (status == EXIT_YES) {
-        (void)fputs("No member keeps commits that the cluster's history lacks.\n", c->out);
+        (void)fputs("No member has saved commits that are missing from the current database.\n",
+                    c->out);
     }
     json_decref(cases);
     return status;

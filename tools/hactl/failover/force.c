@@ -69,7 +69,10 @@ choose(struct change *ch, const struct answers *answers, const struct dead *dead
         /* A forced recovery is safe only if the members left out never serve again: one that
          * answers may still have a primary. */
         if (is_dead(dead, address)) {
-            change_note(ch, "%s was named dead, but it answers", address);
+            change_note(ch,
+                        "%s is listed in --dead, but it still responds. List only members that are "
+                        "permanently lost",
+                        address);
             return false;
         }
         (void)snprintf(to, 64, "%s", address);
@@ -77,9 +80,9 @@ choose(struct change *ch, const struct answers *answers, const struct dead *dead
     }
     if (n != 1 && o->n_words == 0) {
         change_note(ch,
-                    n == 0 ? "no agent answers"
-                           : "several members answer: name the one to continue with, the others "
-                             "will follow it");
+                    n == 0 ? "no member of the cluster responds"
+                           : "several members respond. Add the name of the member to continue "
+                             "with, and the others will replicate from it");
         return false;
     }
     return true;
@@ -91,15 +94,19 @@ say_consent(const struct context *c)
 {
     const char *mode = picture_text(c->last_seen, "declaration.sync");
 
-    (void)fputs("note: this command is your consent to go on with one copy of the data\n", c->err);
+    (void)fputs("note: by running this command, you agree that the cluster continues with only one "
+                "copy of the data\n",
+                c->err);
     if (strcmp(mode, "quorum") == 0 || strcmp(mode, "strict") == 0) {
         (void)fprintf(c->err,
                       "note: HA_SYNC=%s %s\n",
                       mode,
                       picture_int(c->last_seen, "level.in_force") >= LEVEL_SUSPENSION
-                          ? "will be suspended until a standby has caught up"
-                          : "keeps commits waiting below level 9, until you type: hactl settings "
-                            "set HA_SYNC=on");
+                          ? "will be suspended until a standby has caught up, so new commits are "
+                            "stored on one server only"
+                          : "makes commits wait for a standby, and below protocol version 9 it is "
+                            "not suspended automatically. To commit without a standby, run: hactl "
+                            "settings set HA_SYNC=on");
     }
 }
 
@@ -113,7 +120,7 @@ force(struct context *c, bool is_failover)
     json_t *body;
     json_t *list;
     char to[64] = "";
-    char done[200];
+    char done[256];
     enum exit_status status = change_init(&ch, c);
 
     if (status != EXIT_YES) {
@@ -133,8 +140,10 @@ force(struct context *c, bool is_failover)
     }
     change_say_risk(&ch);
     say_consent(c);
-    if (!change_confirm(
-            &ch, "Continue with %s, and give up the data of %s?", to, c->options.dead)) {
+    if (!change_confirm(&ch,
+                        "Continue with %s, and lose any commits that are stored only on %s?",
+                        to,
+                        c->options.dead)) {
         return EXIT_NO;
     }
     body = json_object();
@@ -149,14 +158,14 @@ force(struct context *c, bool is_failover)
     if (status == EXIT_YES && is_failover) {
         status = change_wait_open(&ch, to, false);
     }
-    (void)snprintf(
-        done,
-        sizeof done,
-        is_failover ? "%s is the primary, after %.2f s; members that return get a new base backup"
-                    : "%s continues without the others, after %.2f s; members that return get a "
-                      "new base backup",
-        to,
-        (double)(client_now_ms() - ch.begun_ms) / 1000);
+    (void)snprintf(done,
+                   sizeof done,
+                   is_failover ? "%s is the primary, after %.2f s. If other members return, their "
+                                 "data is replaced with a new copy"
+                               : "%s continues without the other members, after %.2f s. If they "
+                                 "return, their data is replaced with a new copy",
+                   to,
+                   (double)(client_now_ms() - ch.begun_ms) / 1000);
     return change_report(&ch, status, done);
 }
 
@@ -174,22 +183,29 @@ verb_failover(struct context *c)
         return verb_switchover(c);
     }
     if (c->options.candidate != NULL || c->options.leader != NULL) {
-        return usage(c, "failover: allowed: --candidate NODE, or NODE --force --dead NODE[,NODE]");
+        return usage(c,
+                     "usage: hactl failover --candidate NODE, or hactl failover NODE --force "
+                     "--dead NODE[,NODE]");
     }
     if (!c->options.is_forced) {
         return usage(c,
-                     "failover: while a majority is alive, use --candidate NODE; without one add "
-                     "--force, and --dead with the members that are permanently lost");
+                     "failover: if a majority of the members is running, choose the new primary "
+                     "with --candidate NODE. If the majority is permanently lost, add --force, and "
+                     "list the lost members with --dead NODE[,NODE]");
     }
-    return c->options.dead == NULL ? usage(c, "failover --force: --dead NODE[,NODE] is missing")
-                                   : force(c, true);
+    return c->options.dead == NULL
+               ? usage(
+                     c,
+                     "failover --force: list the permanently lost members with --dead NODE[,NODE]")
+               : force(c, true);
 }
 
 enum exit_status
 verb_recover(struct context *c)
 {
-    return c->options.dead == NULL ? usage(c, "recover: --dead NODE[,NODE] is missing")
-                                   : force(c, false);
+    return c->options.dead == NULL
+               ? usage(c, "recover: list the permanently lost members with --dead NODE[,NODE]")
+               : force(c, false);
 }
 
 /* The member's own agent knows its data best, and says what would be lost. */
@@ -214,6 +230,6 @@ verb_accept(struct context *c)
     if (status == EXIT_YES) {
         status = change_wait_open(&ch, to, true);
     }
-    (void)snprintf(done, sizeof done, "writes continue on the data of %s", to);
+    (void)snprintf(done, sizeof done, "the cluster accepts writes again, using the data of %s", to);
     return change_report(&ch, status, done);
 }

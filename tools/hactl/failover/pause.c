@@ -22,7 +22,7 @@ wait_for_pause(struct change *ch, bool is_paused)
             const struct answer *a = &answers->at[i];
 
             if (a->status == 200 && picture_bool(a->json, "is_paused") != is_paused) {
-                change_note(ch, "%s has not applied it", a->url);
+                change_note(ch, "the agent at %s has not applied the change yet", a->url);
                 n_behind++;
             }
         }
@@ -50,7 +50,8 @@ set_pause(struct context *c, bool is_paused, const char *done)
 enum exit_status
 verb_pause(struct context *c)
 {
-    return set_pause(c, true, "paused: no failover or switchover until hactl resume");
+    return set_pause(
+        c, true, "paused: failover and switchover are disabled until you run hactl resume");
 }
 
 enum exit_status

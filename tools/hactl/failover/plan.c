@@ -15,24 +15,24 @@ print(const json_t *picture, const json_t *plan, FILE *to)
     const char *from = picture_word(plan, "from");
     const char *waits = picture_word(plan, "waits");
 
-    plain_printf(picture, to, "Now: %s is the primary\n", from[0] != 0 ? from : "nobody");
+    plain_printf(picture, to, "Now: %s is the primary\n", from[0] != 0 ? from : "no server");
     for (size_t i = 0; i < json_array_size(steps); i++) {
         plain_printf(picture, to, "%zu. %s\n", i + 1, json_string_value(json_array_get(steps, i)));
     }
     if (strcmp(picture_text(plan, "kind"), "nothing") == 0) {
         plain_printf(picture,
                      to,
-                     "%s is the declared primary: nothing to do\n",
+                     "%s is already the chosen primary, so there is nothing to do\n",
                      picture_text(plan, "primary"));
         return;
     }
     plain_printf(picture,
                  to,
-                 "Outage of writes: %s\nAt risk: %s\n",
+                 "Interruption of writes: %s\nAt risk: %s\n",
                  picture_word(plan, "outage"),
                  picture_word(plan, "risk"));
     if (waits[0] != 0) {
-        plain_printf(picture, to, "It would wait: %s\n", waits);
+        plain_printf(picture, to, "This change would not start yet: %s\n", waits);
     }
 }
 

@@ -14,11 +14,11 @@ struct move {
     char from[64];    /* the primary's address; "" = there is none */
     char to[64];
     char to_name[64];
-    char risk[400]; /* a line for the question; "" = nothing would be lost */
-    bool is_named;  /* the candidate is the operator's choice */
-    bool is_there;  /* it is the primary, and declared */
+    char risk[1024]; /* a line for the question; "" = nothing would be lost */
+    bool is_named;   /* the candidate is the operator's choice */
+    bool is_there;   /* it is the primary, and declared */
     bool loses_commits;
-    char damage[80];    /* that keeps the candidate from taking over; "" = none does */
+    char damage[200];   /* that keeps the candidate from taking over; "" = none does */
     int64_t lost_bytes; /* of WAL, at least */
     int64_t reign;
 };
@@ -44,14 +44,18 @@ choose(struct change *ch, const json_t *picture, struct move *move)
                                        : advice_successor(picture, has_primary);
 
     if (o->n_words - first + (o->candidate != NULL) > 1) {
-        change_note(ch,
-                    "name one candidate, and before it at most the cluster, which is %.80s",
-                    picture_word(picture, "scope"));
+        change_note(
+            ch,
+            "too many arguments. Give one new primary, optionally after the cluster's name (%.80s)",
+            picture_word(picture, "scope"));
         return false;
     }
     move->is_named = who != NULL;
     if (who == NULL && o->at_s != 0) { /* the agents choose when the time has come */
-        return has_primary || refuse(ch, "", "there is no primary: name a candidate");
+        return has_primary ||
+               refuse(ch,
+                      "",
+                      "there is no primary, so you must specify the member that should take over");
     }
     if (m == NULL && who != NULL) {
         selection_refuse(ch, picture, who);
@@ -59,7 +63,11 @@ choose(struct change *ch, const json_t *picture, struct move *move)
     }
     if (m == NULL) {
         return refuse(
-            ch, "", has_primary ? "no standby streams" : "no standby is fit to take over");
+            ch,
+            "",
+            has_primary
+                ? "no standby is replicating from the primary. To see why, run: hactl status"
+                : "no standby is eligible to become the primary. To see why, run: hactl status");
     }
     (void)snprintf(move->to, sizeof move->to, "%s", picture_text(m, "address"));
     (void)snprintf(move->to_name, sizeof move->to_name, "%s", picture_word(m, "name"));
@@ -69,13 +77,15 @@ choose(struct change *ch, const json_t *picture, struct move *move)
                    has_primary && picture_bool(m, "is_barred_by_damage") ? picture_text(m, "damage")
                                                                          : "");
     if (picture_bool(m, "is_reader") && !members_lists_voter(picture, move->to)) {
-        return refuse(ch,
-                      move->to,
-                      " is a reader: first move it from READER_IPS to REPLICAS_IP, or use "
-                      "hactl members add");
+        return refuse(
+            ch,
+            move->to,
+            " is a reader (a member without a vote), so it cannot become the primary. First move "
+            "it from READER_IPS to REPLICAS_IP, or make it a voter with hactl members add");
     }
     return strcmp(picture_text(m, "kind"), "database") == 0 ||
-           refuse(ch, move->to, " is a witness");
+           refuse(
+               ch, move->to, " is a witness, which has no database and cannot become the primary");
 }
 
 static bool
@@ -85,15 +95,18 @@ is_allowed(struct change *ch, const json_t *picture, const struct move *move)
 
     if (o->leader != NULL && (move->from[0] == 0 || picture_member(picture, o->leader) !=
                                                         picture_member(picture, move->from))) {
-        return refuse(ch, o->leader, " is not the primary; see hactl list");
+        return refuse(
+            ch, o->leader, " is not the current primary. To see which member is, run: hactl list");
     }
     if (picture_bool(picture, "is_paused")) {
-        return refuse(ch, "", "the cluster is paused: hactl resume first");
+        return refuse(
+            ch, "", "failover and switchover are paused. To enable them, first run: hactl resume");
     }
     if (move->damage[0] != 0 && strcmp(move->from, move->to) != 0 && o->at_s == 0 &&
         !(o->is_forced && move->is_named)) {
         change_note(ch,
-                    "%s has damaged data (%s); to move there anyway, name it and add --force",
+                    "%s has damaged data (%s). To make it the primary anyway, specify it by name "
+                    "and add --force",
                     move->to_name,
                     move->damage);
         return false;
@@ -102,8 +115,8 @@ is_allowed(struct change *ch, const json_t *picture, const struct move *move)
     if (strcmp(o->verb, "failover") == 0 && picture_text(picture, "raft.leader")[0] == 0) {
         return refuse(ch,
                       "",
-                      "the agents have no majority: start the other members; only if they are "
-                      "permanently lost, add --force and --dead NODE[,NODE]");
+                      "no majority of the members is reachable. Start the other members. Only if "
+                      "they are permanently lost, add --force and --dead NODE[,NODE]");
     }
     return true;
 }
@@ -157,13 +170,13 @@ confirm(struct change *ch, struct move *move)
 
     if (status == EXIT_YES && move->loses_commits &&
         (!shown.loses_commits || move->lost_bytes > shown.lost_bytes)) {
-        return change_fail(
-            ch,
-            EXIT_REFUSED,
-            "more is at risk than when you were asked: the newest commits, at least "
-            "%lld bytes of WAL instead of %lld; to agree to that, repeat the command",
-            (long long)move->lost_bytes,
-            (long long)shown.lost_bytes);
+        return change_fail(ch,
+                           EXIT_REFUSED,
+                           "the possible data loss grew after you were asked: at least %lld bytes "
+                           "of WAL (the most recent commits) would be lost, instead of %lld. If "
+                           "you accept that, run the command again",
+                           (long long)move->lost_bytes,
+                           (long long)shown.lost_bytes);
     }
     return status;
 }
@@ -209,7 +222,7 @@ verb_switchover(struct context *c)
         return status;
     }
     if (move.is_there) {
-        (void)snprintf(done, sizeof done, "%s is the %s already", move.to, move.role);
+        (void)snprintf(done, sizeof done, "%s is already the %s", move.to, move.role);
         return change_report(&ch, EXIT_YES, done);
     }
     status = move.damage[0] != 0 ? accept_damage(&ch, &move) : EXIT_YES;

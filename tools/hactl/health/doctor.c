@@ -124,7 +124,9 @@ say_to_do(const struct doctor *d, const json_t *f)
         char *text = NULL;
 
         if (strcmp(picture_text(cause, "id"), picture_text(f, "cause")) == 0) {
-            REQUIRE(asprintf(&text, "Remove its cause: %s", picture_word(cause, "text")) >= 0,
+            REQUIRE(asprintf(&text,
+                             "First fix the problem that causes this one: %s",
+                             picture_word(cause, "text")) >= 0,
                     "there is memory");
             return text;
         }
@@ -204,7 +206,7 @@ check_primary(struct doctor *d)
     if (advice_read(&d->statuses, d->picture, &advice)) {
         find(d,
              PROBLEM,
-             "there is none, and writes wait: %s. %s. %s",
+             "there is no primary, so writes wait: %s. %s. %s",
              advice.why,
              advice.cost,
              advice.act);
@@ -271,21 +273,21 @@ check_members(struct doctor *d)
         if (a->status != 200) {
             const char *why = a->json != NULL ? picture_text(a->json, "text") : a->error;
 
-            find(d, WARNING, "%s gives hactl no status: %s", a->url, why);
+            find(d, WARNING, "hactl could not get the status from %s: %s", a->url, why);
         }
     }
     if (leader[0] == 0) {
         find(d,
              PROBLEM,
-             "%s: start the members that are missing",
-             is_json ? "Raft has no leader" : "the agents have no majority");
+             "%s, so they cannot keep or choose a primary. Start the members that are down",
+             is_json ? "Raft has no leader" : "no majority of the members is reachable");
     } else {
         find(d,
              n_fresh > n / 2 + 1 ? OK : NOTE,
-             "%zu of %zu answer, and the majority %s the loss of one more%s%s",
+             "%zu of %zu voting members respond, and the cluster %s the loss of one more%s%s",
              n_fresh,
              n,
-             n_fresh > n / 2 + 1 ? "survives" : "would not survive",
+             n_fresh > n / 2 + 1 ? "would survive" : "would not survive",
              is_json ? "; Raft's leader is " : "",
              is_json ? picture_word(picture_member(d->picture, leader), "name") : "");
     }
@@ -322,12 +324,12 @@ check_disks(struct doctor *d)
         }
     }
     if (fullest == NULL) {
-        find(d, NOTE, "no member reports its free space");
+        find(d, NOTE, "no member reports its free disk space");
         return;
     }
     find(d,
          OK,
-         "%s has the least room for its data: %lld MB",
+         "%s has the least free disk space for its data: %lld MB",
          picture_word(fullest, "name"),
          (long long)(picture_int(fullest, "disk_free") >> 20));
 }
@@ -344,15 +346,18 @@ check_vacuum(struct doctor *d)
             strcmp(picture_text(page, "agent.address"), picture_head(d->picture)) == 0) {
             find(d,
                  NOTE,
-                 "the oldest xmin is %lld transactions old; %lld%% of the transaction IDs and "
-                 "%lld%% of the multixact IDs are used",
+                 "VACUUM must keep old rows for the last %lld transactions (the age of the oldest "
+                 "xmin); %lld%% of the transaction IDs and %lld%% of the multixact IDs are used",
                  (long long)picture_int(outlook, "xmin.age"),
                  (long long)picture_int(outlook, "xids.used_percent"),
                  (long long)picture_int(outlook, "multixacts.used_percent"));
             return;
         }
     }
-    find(d, NOTE, "the oldest xmin is not known: the primary's agent has not measured it");
+    find(d,
+         NOTE,
+         "the primary's agent has not measured how far VACUUM is held back (the age of the oldest "
+         "xmin)");
 }
 
 static void
@@ -407,7 +412,7 @@ check_security(struct doctor *d)
     }
     if (first_s != INT64_MAX) { /* the agents say so themselves when that is too soon */
         timestamp_format(first_s, when);
-        find(d, OK, "the first certificate expires on %.10s", when);
+        find(d, OK, "the next certificate to expire is valid until %.10s", when);
     }
 }
 
@@ -433,7 +438,9 @@ check_versions(struct doctor *d)
              d->context->options.is_json ? picture_number(d->picture, "level.in_force") : "",
              (int)(newest / 10000),
              (int)(newest % 10000),
-             oldest == newest ? "" : ", but some servers are older: finish the update");
+             oldest == newest
+                 ? ""
+                 : ", but some servers run an older version. Finish updating all members");
     }
 }
 
@@ -450,11 +457,12 @@ check_clocks(struct doctor *d)
         latest = wall_ms > latest ? wall_ms : latest;
     }
     if (latest == 0) {
-        find(d, NOTE, "the agents do not say their time");
+        find(d, NOTE, "the clocks were not compared, because the agents do not report their time");
     } else if (latest - earliest > CLOCKS_APART_MS) {
         find(d,
              WARNING,
-             "they are %lld s apart, and so are schedules and logs: synchronize them (NTP)",
+             "the machines' clocks differ by %lld s, which affects scheduled actions and log "
+             "timestamps. Synchronize the clocks with NTP",
              (long long)((latest - earliest) / 1000));
     }
 }
@@ -482,7 +490,7 @@ check_history(struct doctor *d)
          most > CHANGES_AN_HOUR_MAX ? WARNING : OK,
          "changes of the primary in the last hour: %u%s",
          most,
-         most > CHANGES_AN_HOUR_MAX ? "; hactl history says why" : "");
+         most > CHANGES_AN_HOUR_MAX ? "; to see the reasons, run: hactl history" : "");
 }
 
 static void
@@ -499,21 +507,24 @@ static const char DOCTOR_SQL[] =
     "SET search_path = pg_catalog, pg_temp; SET role = none; SET statement_timeout = '10s';"
 
     "SELECT CASE WHEN off IS NULL THEN 'ok' ELSE 'problem' END, 'Durability',"
-    " coalesce(off || ' is off: a crash can corrupt the data', 'fsync and full_page_writes are on')"
+    " coalesce(off || ' is off, so a crash can corrupt the data', 'fsync and full_page_writes are "
+    "on')"
     " || '; data checksums are ' || current_setting('data_checksums')"
     " FROM (SELECT string_agg(name, ' and ') AS off FROM pg_settings"
     "  WHERE name IN ('fsync', 'full_page_writes') AND setting = 'off') s"
 
     " UNION ALL SELECT CASE WHEN n >= 0.8 * most THEN 'warning' ELSE 'ok' END, 'Connections',"
-    " format('%s of %s are in use', n, most)"
+    " format('%s of %s connections are in use', n, most)"
     " FROM (SELECT sum(numbackends) AS n, current_setting('max_connections')::int AS most"
     "  FROM pg_stat_database) s"
 
     " UNION ALL SELECT CASE WHEN age > 3600 THEN 'warning' ELSE 'ok' END, 'Transactions',"
-    " CASE WHEN age > 3600 THEN format('%s has been open for %s s: it holds back vacuum', who, age)"
-    " ELSE format('the oldest has been open for %s s', age) END"
+    " CASE WHEN age > 3600 THEN format('%s has been open for %s s, which prevents VACUUM from "
+    "removing old rows. Commit it or roll it back', who, age)"
+    " ELSE format('the oldest transaction has been open for %s s', age) END"
     " FROM (SELECT who, greatest(0, extract(epoch FROM now() - since))::bigint AS age FROM ("
-    "  SELECT 'that of process ' || pid AS who, xact_start AS since FROM pg_stat_activity"
+    "  SELECT 'the transaction of process ' || pid AS who, xact_start AS since FROM "
+    "pg_stat_activity"
     "   WHERE backend_type = 'client backend' AND xact_start IS NOT NULL"
     "  UNION ALL SELECT 'the prepared transaction ' || transaction, prepared"
     "   FROM pg_prepared_xacts) t ORDER BY since LIMIT 1) s"
@@ -521,12 +532,14 @@ static const char DOCTOR_SQL[] =
     " UNION ALL SELECT CASE WHEN age > 1500000000 THEN 'problem' WHEN age > 500000000"
     " THEN 'warning' ELSE 'ok' END, 'Wraparound',"
     " format('the oldest database has used %s%% of the transaction IDs', age / 21474836)"
-    " || CASE WHEN age > 500000000 THEN ': run VACUUM' ELSE '' END"
+    " || CASE WHEN age > 500000000 THEN '. Run VACUUM, because PostgreSQL stops accepting writes "
+    "when they run out' ELSE '' END"
     " FROM (SELECT max(age(datfrozenxid)) AS age FROM pg_database) s"
 
     " UNION ALL SELECT CASE WHEN idle IS NULL THEN 'ok' ELSE 'warning' END, 'Slots',"
-    " coalesce('not in use: ' || idle || '; drop those that nobody needs',"
-    " format('%s, and none that a user made is inactive', n))"
+    " coalesce('inactive replication slots: ' || idle || '. They can fill the disk, so drop those "
+    "that you no longer need',"
+    " format('%s replication slots, and no slot that you created is inactive', n))"
     " FROM (SELECT count(*) AS n, string_agg(format('%s (keeps %s of WAL)', slot_name,"
     "  pg_size_pretty(CASE WHEN wal_status <> 'lost' THEN pg_current_wal_lsn() - restart_lsn"
     "  ELSE 0 END)), ', ')"
@@ -534,7 +547,8 @@ static const char DOCTOR_SQL[] =
 
     " UNION ALL SELECT CASE WHEN is_off THEN 'note' WHEN fails THEN 'problem' ELSE 'ok' END,"
     " 'WAL archive', CASE WHEN is_off THEN 'archive_mode is off; standbys do not replace a backup'"
-    " WHEN fails THEN 'archiving fails since ' || last_failed_wal || ': see the log of the primary'"
+    " WHEN fails THEN 'archiving the WAL file ' || last_failed_wal || ' has failed. For the cause, "
+    "see the log of the primary'"
     " ELSE format('%s files were archived, the last one at %s', archived_count,"
     " coalesce(to_char(last_archived_time AT TIME ZONE 'UTC',"
     "  'YYYY-MM-DD\"T\"HH24:MI:SS\"Z\"'), 'no time')) END"
@@ -555,7 +569,7 @@ check_postgres(struct doctor *d)
                                     DOCTOR_SQL,
                                     &result,
                                     &err) != HA_OK) {
-        find(d, NOTE, "the checks that need a login are left out: %s", err.text);
+        find(d, NOTE, "the checks that need a PostgreSQL login were skipped: %s", err.text);
         return;
     }
     json_t *rows = printable_copy(json_object_get(result, "rows"));
@@ -584,20 +598,22 @@ static const struct {
     {"Guarantee", check_guarantee, NULL},
     {"Members", check_members, NULL},
     {"Standbys", check_standbys, NULL},
-    {"Health", NULL, "no server that answers is sick or stuck"},
+    {"Health", NULL, "no reachable server is unhealthy or stuck"},
     {"Disks", check_disks, NULL},
     {"Vacuum", check_vacuum, NULL},
     {"Backups", check_backups, NULL},
-    {"Drift", NULL, "no member differs from the others or from the declaration"},
-    {"Settings", NULL, "none is refused, and none waits for a restart"},
+    {"Drift",
+     NULL,
+     "all members are configured consistently, and match the cluster's configuration"},
+    {"Settings", NULL, "no setting was rejected, and no setting is waiting for a restart"},
     {"Schedules", check_schedules, "nothing is scheduled"},
-    {"Gateways", check_gateways, "the agents know none"},
+    {"Gateways", check_gateways, "the agents know of no gateway"},
     {"Security", check_security, NULL},
     {"Versions", check_versions, NULL},
     {"Updates", NULL, NULL},
-    {"Clocks", check_clocks, "those of the agents agree"},
+    {"Clocks", check_clocks, "the clocks of all agents agree"},
     {"History", check_history, NULL},
-    {"Logs, hooks", NULL, "no agent has dropped a line, and no hook fails"},
+    {"Logs, hooks", NULL, "no agent has dropped log lines, and no hook script is failing"},
     {"Notifications", check_receivers, NULL},
     {"PostgreSQL", check_postgres, NULL},
 };

@@ -27,13 +27,17 @@ print_start(const json_t *advice, const char *text, const struct advice_words *w
     if (words->cause != NULL) {
         (void)fprintf(to, "%s (%s)", text, words->cause);
     } else if (words->start != NULL && first != NULL) {
-        (void)fprintf(
-            to, "If %s runs, check its network; else type: %s %s", first, words->start, first);
+        (void)fprintf(to,
+                      "If %s is running, check its network. Otherwise run: %s %s",
+                      first,
+                      words->start,
+                      first);
     } else {
         (void)fprintf(to,
-                      "%s (if %s network; else on that machine: systemctl start %s)",
+                      "%s (if %s network; otherwise run on that machine: systemctl start %s)",
                       text,
-                      json_array_size(absent) == 1 ? "it runs, check its" : "they run, check their",
+                      json_array_size(absent) == 1 ? "it is already running, check its"
+                                                   : "they are already running, check their",
                       words->service != NULL ? words->service : "docker");
     }
 }
@@ -98,11 +102,11 @@ advice_print_dissent(const struct answers *answers, const json_t *best, FILE *to
              !(is_minority && differ(page, best, "advice.why")))) {
             continue;
         }
-        (void)fprintf(to, "As %s sees it, ", picture_word(page, "agent.address"));
+        (void)fprintf(to, "According to the agent on %s, ", picture_word(page, "agent.address"));
         if (head[0] != 0) {
             (void)fprintf(to, "%s is the primary\n", head);
         } else {
-            (void)fprintf(to, "nobody takes writes%s%s\n", why[0] == 0 ? "" : ": ", why);
+            (void)fprintf(to, "no server accepts writes%s%s\n", why[0] == 0 ? "" : ": ", why);
         }
     }
 }

@@ -8,9 +8,9 @@
 
 struct advice {
     char code[32]; /* of the problem: docs/reference/http-api.md; "" = there is none */
-    char why[1280];
-    char cost[800]; /* "At risk ..." */
-    char act[1280]; /* whole sentences, with commands that work as they stand */
+    char why[2560];
+    char cost[2560]; /* "At risk ..." */
+    char act[4096];  /* whole sentences, with commands that work as they stand */
 };
 
 /* `best` is the picture_best() of the answers. True while nobody takes writes. */

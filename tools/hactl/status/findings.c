@@ -120,7 +120,7 @@ findings_say_to_do(const json_t *finding)
     char *text = NULL;
 
     REQUIRE((is_said ? asprintf(&text, "%s", to_do)
-                     : asprintf(&text, "%s `%s`", to_do[0] != 0 ? to_do : "Type:", command)) >= 0,
+                     : asprintf(&text, "%s `%s`", to_do[0] != 0 ? to_do : "Run:", command)) >= 0,
             "there is memory");
     return text;
 }

@@ -58,12 +58,12 @@ notice_two_clusters(const struct answers *answers)
         if (foreign != NULL) {
             return make_notice(
                 "two_clusters",
-                json_sprintf("TWO CLUSTERS: %s belongs to another cluster than %s, and clients may "
-                             "get the wrong data",
+                json_sprintf("TWO CLUSTERS: %s and %s belong to different clusters, so clients "
+                             "might connect to the wrong data",
                              foreign,
                              address_of(page)),
-                json_string("Stop the agents of the cluster that does not have your data; "
-                            "hactl --url ADDRESS history shows when each began"),
+                json_string("Stop the agents of the cluster that does not have your data. To see "
+                            "when each cluster was created, run: hactl --url ADDRESS history"),
                 MANUAL_LINK("two-clusters"));
         }
     }
@@ -139,14 +139,16 @@ notice_move(const struct context *c, const json_t *page)
 {
     char command[COMMAND_MAX];
     const bool is_whole = word_command(c, command);
-    json_t *notice = make_notice(
-        "awaits_move",
-        json_sprintf("MOVED: %s serves nothing until the members' addresses are recorded",
-                     address_of(page)),
-        json_sprintf("%s the machines were moved, and not copied, type: %s",
-                     is_whole ? "If" : "Start all members. Then, if",
-                     command),
-        MANUAL_LINK("members-have-other-addresses"));
+    json_t *notice =
+        make_notice("awaits_move",
+                    json_sprintf("MOVED: the IP address of %s has changed, and it accepts no "
+                                 "connections until you record the members' new addresses",
+                                 address_of(page)),
+                    json_sprintf("%s the machines were moved (and are not copies of a cluster that "
+                                 "still exists), run: %s",
+                                 is_whole ? "If" : "Start all members. Then, if",
+                                 command),
+                    MANUAL_LINK("members-have-other-addresses"));
 
     if (is_whole) {
         (void)json_object_set_new(notice, "command", json_string(command));
@@ -159,8 +161,11 @@ notice_empty(const json_t *page)
 {
     return make_notice(
         "awaits_cluster",
-        json_sprintf("EMPTY: %s has no data, and founds no second cluster", address_of(page)),
-        json_string("Bring its volume back, or start the members that have theirs"),
+        json_sprintf("EMPTY: %s has no data. It is waiting for the existing cluster instead of "
+                     "creating a second, empty one",
+                     address_of(page)),
+        json_string(
+            "Attach its data volume again, or start the members that still have their data"),
         MANUAL_LINK("empty-nodes-wait-for-their-cluster"));
 }
 

@@ -45,7 +45,7 @@ render_tags(const json_t *picture, FILE *to)
 
         (void)fprintf(to,
                       "%s %s%s",
-                      i == 0 ? "Set by hactl settings, whatever is deployed:" : "",
+                      i == 0 ? "Set with hactl settings, which overrides the deployed values:" : "",
                       name == NULL ? "?" : name,
                       i + 1 == json_array_size(pinned) ? "\n" : ",");
     }
@@ -64,9 +64,11 @@ render_schedules(const json_t *picture, FILE *to)
             (void)fprintf(to,
                           "Scheduled: %s%s\n",
                           picture_word(one, "text"),
-                          strcmp(phase, "begun") == 0   ? "; it has begun"
-                          : picture_bool(one, "is_due") ? "; it is due, and waits up to ten minutes"
-                                                        : "");
+                          strcmp(phase, "begun") == 0 ? "; it has started"
+                          : picture_bool(one, "is_due")
+                              ? "; it is due but cannot start yet, and Hawser keeps trying for up "
+                                "to ten minutes"
+                              : "");
         }
     }
 }
@@ -104,11 +106,12 @@ render_restoring(const json_t *picture, FILE *to)
     char progress[PROGRESS_TEXT_MAX];
 
     if (!progress_text(holder, "clone_", progress)) {
-        (void)fputs("Restoring: a backup is chosen\n", to);
+        (void)fputs("Restoring: choosing which backup to restore\n", to);
     } else if (picture_int(holder, "clone_percent") < 100) {
         (void)fprintf(to, "Restoring: %s\n", progress);
     } else {
-        (void)fprintf(to, "Restoring: %s; its WAL is replayed\n", progress);
+        (void)fprintf(
+            to, "Restoring: %s; replaying the WAL (the changes made after the backup)\n", progress);
     }
 }
 
@@ -118,12 +121,12 @@ render_last_drill(const json_t *picture, FILE *to)
     const char *good = picture_text(picture, "backups.drill.last_good");
 
     if (good[0] == 0) {
-        (void)fputs("none was ever restored", to);
+        (void)fputs("no successful test restore yet", to);
     } else {
-        (void)fprintf(to, "restored and drilled %.10s", good);
+        (void)fprintf(to, "last successful test restore on %.10s", good);
     }
     if (picture_bool(picture, "backups.drill.is_skipped")) {
-        (void)fputs(" (no room for a drill)", to);
+        (void)fputs(" (the latest test restore was skipped: not enough disk space)", to);
     }
 }
 
@@ -145,9 +148,10 @@ render_backups(const json_t *picture, FILE *to)
     if (b == NULL) {
         return;
     }
-    (void)fprintf(to, "Backup: %s%s", good[0] == 0 ? "none yet" : "last good ", good);
+    (void)fprintf(
+        to, "Backup: %s%s", good[0] == 0 ? "none yet" : "last successful backup at ", good);
     if (picture_text(b, "verify.last_good")[0] != 0) {
-        (void)fprintf(to, ", verified %.10s", picture_text(b, "verify.last_good"));
+        (void)fprintf(to, ", checksums verified on %.10s", picture_text(b, "verify.last_good"));
     }
     if (good[0] != 0) {
         (void)fputs(", ", to);
@@ -157,7 +161,8 @@ render_backups(const json_t *picture, FILE *to)
         (void)fprintf(to,
                       "; %s %s%s",
                       picture_text(b, "job.kind"),
-                      picture_text(b, "job.node")[0] == 0 ? "waits for the primary" : "runs on ",
+                      picture_text(b, "job.node")[0] == 0 ? "is waiting for a primary"
+                                                          : "is running on ",
                       picture_text(b, "job.node"));
     }
     (void)fputc('\n', to);
@@ -165,7 +170,7 @@ render_backups(const json_t *picture, FILE *to)
         const char *until = picture_text(b, "restorable_until");
 
         (void)fprintf(to,
-                      "Restorable: from %s to %s%s\n",
+                      "Restorable: to any point in time from %s to %s%s\n",
                       picture_text(b, "restorable_from"),
                       until[0] == 0 ? "now" : "about ",
                       until);
@@ -187,29 +192,31 @@ render_upgrade(const json_t *picture, bool is_whole, FILE *to)
         return;
     }
     if (u == NULL) {
-        (void)fputs("Upgrade: none so far\n", to);
+        (void)fputs("Upgrade: this cluster has had no major PostgreSQL upgrade\n", to);
         return;
     }
     (void)fprintf(
         to, "Upgrade: PostgreSQL %lld to %lld ", (long long)picture_int(u, "from"), major);
     if (strcmp(phase, "done") == 0) {
-        (void)fprintf(to,
-                      "is done, and the way back is closed%s%s\n",
-                      picture_bool(u, "needs_tending") ? "; statistics are being made" : "",
-                      picture_bool(u, "keeps_old_data")
-                          ? "; the old data are kept until hactl upgrade --finish"
-                          : "");
+        (void)fprintf(
+            to,
+            "is complete, and can no longer be undone%s%s\n",
+            picture_bool(u, "needs_tending") ? "; the query planner's statistics are being rebuilt"
+                                             : "",
+            picture_bool(u, "keeps_old_data") ? "; to delete the old version's data and free its "
+                                                "disk space, run: hactl upgrade --finish"
+                                              : "");
     } else if (strcmp(phase, "undone") == 0) {
-        (void)fprintf(to, "was not made: %s\n", picture_text(u, "why"));
+        (void)fprintf(to, "was not performed: %s\n", picture_text(u, "why"));
     } else if (strcmp(phase, "checked") == 0) {
-        (void)fputs("has passed its check; nothing was changed\n", to);
+        (void)fputs("has passed all checks; nothing was changed\n", to);
     } else if (strcmp(phase, "converted") == 0 && strcmp(picture_text(u, "goal"), "hold") == 0) {
         (void)fprintf(to,
-                      "is held, and writes wait: hactl upgrade %lld goes on, hactl upgrade --undo "
-                      "goes back\n",
+                      "is on hold (--hold), and the database accepts no writes. To continue, run "
+                      "`hactl upgrade %lld`. To roll back, run `hactl upgrade --undo`.\n",
                       major);
     } else {
-        (void)fputs("is under way; hactl upgrade --undo goes back\n", to);
+        (void)fputs("is in progress. To roll back, run: hactl upgrade --undo\n", to);
     }
 }
 
@@ -301,19 +308,23 @@ render_update(const json_t *picture, FILE *to)
     }
     if (highest <= in_force) {
         if (is_held) {
-            (void)fputs("Update: the next one can be undone until hactl level release\n", to);
+            (void)fputs("Update: you will be able to roll back the next Hawser update until you "
+                        "run `hactl level release`\n",
+                        to);
         }
         return;
     }
-    (void)fputs("Update: the version before can still be started. ", to);
+    (void)fputs("Update: you can still roll back to the previous version of Hawser. ", to);
     if (is_held) {
-        (void)fputs("hactl level release makes the update final\n", to);
+        (void)fputs("To make the update final, run: hactl level release\n", to);
     } else if (is_anybody_missing(members, highest)) {
-        (void)fputs("The update waits for ", to);
+        (void)fputs("The update cannot become final until these members are reachable and run the "
+                    "new version: ",
+                    to);
         print_missing(members, highest, to);
         (void)fputc('\n', to);
     } else {
-        (void)fputs("The update becomes final soon, unless you run hactl level hold\n", to);
+        (void)fputs("The update becomes final soon. To prevent that, run: hactl level hold\n", to);
     }
 }
 
@@ -326,24 +337,36 @@ render_level(const json_t *picture, FILE *to)
     const long long highest = highest_of(members);
 
     if (in_force == 0) {
-        (void)fputs("Level: unknown\n", to);
+        (void)fputs("Level (protocol version): unknown\n", to);
         return;
     }
-    (void)fprintf(to, "Level: %lld", in_force);
+    (void)fprintf(to, "Level (protocol version): %lld", in_force);
     if (highest <= in_force) {
         (void)fprintf(
-            to, "%s\n", is_held ? "; a later one is held back (hactl level release)" : "");
+            to,
+            "%s\n",
+            is_held ? "; it stays the same after an update until you run `hactl level release`"
+                    : "");
         return;
     }
-    (void)fputs("; the version before can still be started. ", to);
+    (void)fputs("; you can still roll back to the previous version of Hawser. ", to);
     if (is_held) {
-        (void)fprintf(to, "Level %lld is held back (hactl level release)\n", highest);
+        (void)fprintf(
+            to,
+            "To switch to level %lld and make the update final, run: hactl level release\n",
+            highest);
     } else if (is_anybody_missing(members, highest)) {
-        (void)fprintf(to, "Level %lld waits for ", highest);
+        (void)fprintf(to,
+                      "The cluster cannot switch to level %lld until these members are reachable "
+                      "and updated: ",
+                      highest);
         print_missing(members, highest, to);
         (void)fputc('\n', to);
     } else {
-        (void)fprintf(to, "Level %lld follows soon (hactl level hold keeps it back)\n", highest);
+        (void)fprintf(to,
+                      "The cluster switches to level %lld soon, which makes the update final. To "
+                      "prevent that, run: hactl level hold\n",
+                      highest);
     }
 }
 
@@ -360,7 +383,7 @@ render_levels(const json_t *picture, FILE *to)
         if (level == 0) {
             (void)fputs("unknown\n", to);
         } else {
-            (void)fprintf(to, "version %s, levels up to %lld\n", version_of(m), level);
+            (void)fprintf(to, "version %s, supports levels up to %lld\n", version_of(m), level);
         }
     }
 }

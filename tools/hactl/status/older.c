@@ -33,15 +33,15 @@ older_successor(const json_t *picture)
 json_t *
 older_advice(const struct answers *answers, const json_t *best)
 {
-    char why[320];
+    char why[1024];
 
     picture_reason(answers, best, why, sizeof why);
     /* clang-format off */
     return json_pack("{s:s, s:s, s:s, s:[{s:s}]}",
         "code", "no_primary",
         "why", why,
-        "risk", "At risk with another primary: what only the last primary has",
-        "steps", "text", "Type: hactl explain, which shows what each agent waits for");
+        "risk", "At risk with another primary: commits that are stored only on the last primary",
+        "steps", "text", "To see what each agent is waiting for, run: hactl explain");
     /* clang-format on */
 }
 

@@ -64,12 +64,12 @@ add_members(json_t *list, const json_t *picture)
         if (json_is_false(json_object_get(m, "is_fresh")) && !picture_is_unwatched(m)) {
             (void)add(list,
                       (struct kind){PROBLEM, "Members", MANUAL_LINK("a-member-does-not-answer")},
-                      "%s does not answer",
+                      "%s does not respond",
                       picture_word(m, "name"));
         } else if (pending[0] != 0) {
             (void)add(list,
                       (struct kind){WARNING, "Settings", MANUAL_LINK("pending-restart")},
-                      "Pending restart: %s: %s (hactl restart --pending)",
+                      "Pending restart: %s must restart to apply %s (run: hactl restart --pending)",
                       picture_word(m, "name"),
                       pending);
         }
@@ -113,7 +113,8 @@ older_findings(const json_t *picture)
         (void)add(list,
                   (struct kind){WARNING, "Failover", MANUAL_LINK("paused")},
                   picture_bool(picture, "is_paused")
-                      ? "Paused: no failover or switchover; hactl resume ends it"
+                      ? "Paused: failover and switchover are disabled. To enable them again, run: "
+                        "hactl resume"
                       : "Paused: ?");
     }
     return list;
@@ -164,7 +165,7 @@ older_own_findings(const json_t *page)
     {
         (void)add(list,
                   CATALOG,
-                  "Not as declared: %s \"%s\": %s",
+                  "Not as configured: %s \"%s\": %s",
                   picture_word(one, "section"),
                   picture_word(one, "name"),
                   picture_word(one, "why"));

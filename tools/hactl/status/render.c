@@ -232,7 +232,7 @@ print_primary(const json_t *p, FILE *to)
         (void)fprintf(to,
                       "Failover: %s (HA_FAILOVER=%s)\n",
                       strcmp(failover, "auto") == 0       ? "automatic"
-                      : strcmp(failover, "declared") == 0 ? "by hand"
+                      : strcmp(failover, "declared") == 0 ? "manual"
                                                           : "?",
                       failover);
     }
@@ -282,11 +282,11 @@ static void
 print_mile(const json_t *p, FILE *to)
 {
     if (picture_int(p, "reign.left_bytes") > 0) {
-        (void)fprintf(
-            to,
-            "The last failover left %lld bytes of the old primary's WAL behind (rule %d)\n",
-            (long long)picture_int(p, "reign.left_bytes"),
-            RULE_MILE_LEFT_BEHIND);
+        (void)fprintf(to,
+                      "The last failover could not copy the final %lld bytes of WAL (the most "
+                      "recent changes) from the old primary (rule %d)\n",
+                      (long long)picture_int(p, "reign.left_bytes"),
+                      RULE_MILE_LEFT_BEHIND);
         (void)fputs(MANUAL_LINE("the-last-failover-left-wal-behind"), to);
     }
 }
@@ -297,7 +297,8 @@ print_sync_set(const json_t *p, FILE *to)
 {
     const json_t *set = list_of(json_object_get(p, "sync"), "set");
 
-    (void)fprintf(to, "each commit is on at least %s of ", picture_number(p, "sync.count"));
+    (void)fprintf(
+        to, "each commit is also stored on at least %s of ", picture_number(p, "sync.count"));
     for (size_t i = 0; i < json_array_size(set); i++) {
         const char *address = json_string_value(json_array_get(set, i));
 
@@ -305,7 +306,7 @@ print_sync_set(const json_t *p, FILE *to)
     }
     if (picture_int(p, "sync.lost") > 0) {
         (void)fprintf(to,
-                      "%s%s that are gone",
+                      "%s%s former member(s)",
                       json_array_size(set) == 0 ? "" : " and ",
                       picture_number(p, "sync.lost"));
     }
@@ -324,7 +325,7 @@ print_sync(const json_t *p, FILE *to)
     if (strcmp(commits, "overridden") == 0 || strcmp(commits, "unknown") == 0) {
         (void)fputs(picture_word(p, "sync.guarantee"), to);
     } else if (strcmp(commits, "asynchronous") == 0) {
-        (void)fputs("asynchronous until a standby is back", to);
+        (void)fputs("asynchronous until a standby is available again", to);
     } else if (picture_int(p, "sync.count") == 0) {
         (void)fputs(strcmp(mode, "off") == 0 ? "asynchronous" : "not synchronous yet", to);
     } else {
@@ -332,7 +333,9 @@ print_sync(const json_t *p, FILE *to)
         print_sync_set(p, to);
     }
     if (strcmp(commits, "less than wanted") == 0) {
-        (void)fprintf(to, "; HA_SYNC_COUNT asks for %s", picture_number(p, "sync.wanted"));
+        (void)fprintf(to,
+                      "; this is fewer standbys than HA_SYNC_COUNT=%s asks for",
+                      picture_number(p, "sync.wanted"));
     }
     (void)fputc('\n', to);
 }
@@ -476,22 +479,23 @@ render_history(const json_t *page, FILE *to)
         }
         table_cell(&t, 3, "%s", picture_text(r, "fork_lsn"));
         if (picture_int(r, "left_bytes") > 0 || picture_int(r, "carried_bytes") > 0) {
-            table_cell(&t,
-                       4,
-                       "%s (last mile: %lld bytes carried, %lld left behind)",
-                       why,
-                       (long long)picture_int(r, "carried_bytes"),
-                       (long long)picture_int(r, "left_bytes"));
+            table_cell(
+                &t,
+                4,
+                "%s (final WAL of the old primary: %lld bytes copied, %lld bytes not copied)",
+                why,
+                (long long)picture_int(r, "carried_bytes"),
+                (long long)picture_int(r, "left_bytes"));
         } else if (picture_text(r, "consent")[0] != 0 && picture_int(r, "lost_bytes") == 0) {
             table_cell(&t,
                        4,
-                       "%s (consent by %s, for an unknown amount)",
+                       "%s (a data loss of unknown size was accepted by %s)",
                        why,
                        picture_word(r, "consent"));
         } else if (picture_text(r, "consent")[0] != 0) {
             table_cell(&t,
                        4,
-                       "%s (consent by %s, for at least %lld bytes)",
+                       "%s (data loss accepted by %s: at least %lld bytes of WAL)",
                        why,
                        picture_word(r, "consent"),
                        (long long)picture_int(r, "lost_bytes"));
@@ -527,28 +531,32 @@ render_explain(const json_t *page, FILE *to)
     print_to_do(page, "do", to);
     if (strcmp(picture_text(page, "operation"), "none") != 0) {
         (void)fprintf(to,
-                      "  PostgreSQL: %s for %s ms\n",
+                      "  PostgreSQL: operation \"%s\" has been running for %s ms\n",
                       picture_word(page, "operation"),
                       picture_number(page, "operation_ms"));
     }
     if (picture_bool(page, "has_lease")) {
-        (void)fprintf(to, "  lease: %lld ms left\n", (long long)picture_int(page, "lease_left_ms"));
+        (void)fprintf(to,
+                      "  lease (permission to confirm writes): expires in %lld ms unless renewed\n",
+                      (long long)picture_int(page, "lease_left_ms"));
     }
     if (picture_int(page, "promise.left_ms") > 0) {
-        (void)fprintf(to,
-                      "  promised reign %lld to %s for %lld ms more\n",
-                      (long long)picture_int(page, "promise.reign"),
-                      picture_text(page, "promise.holder"),
-                      (long long)picture_int(page, "promise.left_ms"));
+        (void)fprintf(
+            to,
+            "  supports primary number %lld (%s), and no other primary, for another %lld ms\n",
+            (long long)picture_int(page, "promise.reign"),
+            picture_text(page, "promise.holder"),
+            (long long)picture_int(page, "promise.left_ms"));
     }
     if (picture_int(page, "promise.quiet_ms") > 0) {
-        (void)fprintf(to,
-                      "  started recently: grants no new reign for %lld ms\n",
-                      (long long)picture_int(page, "promise.quiet_ms"));
+        (void)fprintf(
+            to,
+            "  this agent started recently, so it waits %lld ms before it supports a new primary\n",
+            (long long)picture_int(page, "promise.quiet_ms"));
     }
     if (picture_bool(page, "governor.is_here")) {
         (void)fprintf(to,
-                      "  governor, rule %s: %s\n",
+                      "  as the cluster's coordinator, rule %s: %s\n",
                       picture_number(page, "governor.rule"),
                       picture_word(page, "governor.why"));
         print_to_do(page, "governor.do", to);
@@ -561,7 +569,7 @@ render_explain_all(const json_t *picture, FILE *to)
     struct table t;
     const json_t *members = list_of(picture, "members");
 
-    table_init(&t, "What each agent does");
+    table_init(&t, "What each agent is doing");
     table_columns(&t, "Member|Role|>Rule|Why");
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);
@@ -576,8 +584,9 @@ render_explain_all(const json_t *picture, FILE *to)
                    3,
                    "%s",
                    picture_bool(m, "is_fresh") ? picture_text(m, "why")
-                   : picture_is_unwatched(m)   ? "ask the primary's agent"
-                                               : "it does not answer");
+                   : picture_is_unwatched(m)
+                       ? "only the primary's agent knows; ask that agent with --url"
+                       : "its agent does not respond");
     }
     table_print(&t, to);
     for (size_t i = 0; i < json_array_size(members); i++) {

@@ -94,7 +94,9 @@ no_primary(const struct context *c, const struct answers *answers, const json_t 
     if (advice_read(answers, best, &advice)) {
         print_outage(c, best, "hactl: no primary, writes wait", &advice, c->err);
     } else {
-        (void)fputs("hactl: no primary: this cluster follows another one\n", c->err);
+        (void)fputs("hactl: no primary: this is a standby cluster, which replicates from another "
+                    "cluster and accepts no writes\n",
+                    c->err);
     }
     return EXIT_NO;
 }
@@ -186,11 +188,13 @@ print_readiness(const struct context *c, const json_t *best, const struct advice
         (void)fputs(MANUAL_LINE("commits-wait"), c->out);
     }
     if (strcmp(advice->code, "primary_unreachable") == 0) {
-        print_outage(c, best, "The primary is cut off", advice, c->out);
+        print_outage(c, best, "The primary is cut off from the standbys", advice, c->out);
         (void)fputs(MANUAL_LINE("a-link-or-a-port-is-closed"), c->out);
     }
     if (!is_bad && !picture_bool(readiness, "is_ready")) {
-        (void)fputs("Whether a failover would work: ?\n", c->out);
+        (void)fputs(
+            "Whether a failover would work: unknown, because the agent does not report it\n",
+            c->out);
         return;
     }
     (void)fprintf(draft_open(&d),
@@ -237,7 +241,7 @@ static void
 print_promises(const struct context *c, const json_t *best)
 {
     static const char *const LINES[][2] = {{"Commits", "verdict.commits"},
-                                           {"Proven backup", "verdict.backup"},
+                                           {"Last test restore", "verdict.backup"},
                                            {"Notifications", "verdict.told"}};
 
     for (size_t i = 0; i < HA_COUNT_OF(LINES); i++) {
@@ -429,7 +433,7 @@ tell_unexplained(const struct context *c, const json_t *picture, const char *who
         (void)fprintf(c->err,
                       "hactl: %s: no such rule%s\n",
                       who,
-                      number == who ? "" : "; type its number alone");
+                      number == who ? "" : "; to look up a rule, give only its number");
     } else if (!is_member && picture_text(picture, "cluster_id")[0] != 0) {
         (void)fprintf(c->err,
                       "hactl: %s is not a member of the cluster %s%s\n",
@@ -437,7 +441,10 @@ tell_unexplained(const struct context *c, const json_t *picture, const char *who
                       picture_word(picture, "scope"),
                       picture_member_hint(picture, who));
     } else {
-        (void)fprintf(c->err, "hactl: the agent of %s does not answer\n", who);
+        (void)fprintf(
+            c->err,
+            "hactl: the agent on %s does not respond. To check the cluster, run: hactl status\n",
+            who);
     }
 }
 
@@ -496,7 +503,7 @@ is_member_at(const char *format, const char *at)
 static void
 print_rule(const struct context *c, int number, const char *format, const char *to_do)
 {
-    char text[256] = "";
+    char text[1024] = "";
 
     for (const char *at = format; *at != 0; at++) {
         const size_t len = strlen(text);
@@ -572,14 +579,14 @@ verb_explain(struct context *c)
     } else if (best != NULL) {
         const char *to_do = picture_text(picture_governor(&answers), "governor.do");
         struct advice advice;
-        char why[320];
+        char why[1024];
 
         if (advice_read(&answers, best, &advice)) {
             print_outage(c, best, NO_PRIMARY, &advice, c->out);
         }
         render_explain_all(best, c->out);
         picture_reason(&answers, best, why, sizeof why);
-        (void)fprintf(c->out, "Governor: %s\n", why);
+        (void)fprintf(c->out, "Cluster coordinator: %s\n", why);
         if (to_do[0] != 0) {
             (void)fprintf(c->out, "What to do: %s\n", to_do);
         }
@@ -628,12 +635,11 @@ require_port(const struct context *c, const json_t *picture)
     if (picture_int(picture, "port_database") > 0) {
         return EXIT_YES;
     }
-    (void)fprintf(
-        c->err,
-        "hactl: the agent, of version %s, does not say the port of the databases to hactl "
-        "%s: use the hactl of its image\n",
-        picture_word(picture, "agent.version"),
-        HAWSER_VERSION);
+    (void)fprintf(c->err,
+                  "hactl: the agent (version %s) does not report the database port, which hactl %s "
+                  "needs. Use the hactl from the agent's image.\n",
+                  picture_word(picture, "agent.version"),
+                  HAWSER_VERSION);
     return EXIT_UNREACHABLE;
 }
 
@@ -659,7 +665,9 @@ verb_dsn(struct context *c)
 
         status = leader[0] == 0 ? no_primary(c, &answers, best) : require_port(c, best);
         if (leader[strspn(leader, "0123456789abcdef.:")] != 0) { /* it could add parameters */
-            (void)fprintf(c->err, "hactl: the agents name a server that has no IP address\n");
+            (void)fprintf(
+                c->err,
+                "hactl: the agents reported a server address that is not a valid IP address\n");
             status = EXIT_UNREACHABLE;
         }
         if (status == EXIT_YES && c->options.is_json) {
@@ -681,13 +689,16 @@ print_uri(const struct context *c, const json_t *best, int64_t read_port)
 
     if (c->options.is_read_only && options.gateway != NULL) {
         if (read_port == 0) {
-            (void)fputs("hactl: the agents know no gateway with a PGPOOL_READ_PORT\n", c->err);
+            (void)fputs("hactl: --read-only with --gateway needs a Pgpool-II read port, but no "
+                        "known gateway has PGPOOL_READ_PORT set\n",
+                        c->err);
             return EXIT_NO;
         }
         options.gateway = gateways = uri_add_port(options.gateway, read_port);
     } else if (c->options.is_read_only && read_port != 0) {
         (void)fprintf(c->err,
-                      "hactl: for Pgpool-II's read port %lld, add --gateway HOST\n",
+                      "hactl: this URI connects directly to the servers. To use Pgpool-II's read "
+                      "port %lld instead, add --gateway HOST\n",
                       (long long)read_port);
     }
     environment_login(&options);
@@ -695,7 +706,9 @@ print_uri(const struct context *c, const json_t *best, int64_t read_port)
 
     free(gateways);
     if (uri == NULL) {
-        (void)fprintf(c->err, "hactl: the agents name no database member\n");
+        (void)fprintf(
+            c->err,
+            "hactl: cannot build a URI, because the agents report no member that has a database\n");
         return EXIT_UNREACHABLE;
     }
     if (c->options.is_json) {
@@ -704,8 +717,10 @@ print_uri(const struct context *c, const json_t *best, int64_t read_port)
         (void)fprintf(c->out, "%s\n", uri);
     }
     if (uri_advice(&options) != NULL) {
-        (void)fprintf(
-            c->err, "hactl: a lost machine can hang this client: %s\n", uri_advice(&options));
+        (void)fprintf(c->err,
+                      "hactl: warning: with this URI, your application can hang if a database "
+                      "machine suddenly goes offline: %s\n",
+                      uri_advice(&options));
     }
     free(uri);
     return EXIT_YES;
