@@ -45,11 +45,18 @@ parse_cas(const char *text, size_t len, struct trust_material *out, struct err *
 {
     out->cas = trust_certs_parse(text, len);
     if (out->cas == NULL) {
-        return err_set(err, HA_EINVAL, "no certificate, or a damaged one; allowed: CAs as PEM");
+        return err_set(err,
+                       HA_EINVAL,
+                       "the file contains no certificate, or a damaged one; allowed: CA "
+                       "certificates in PEM format");
     }
     for (int i = 0; i < sk_X509_num(out->cas); i++) {
         if (X509_check_ca(sk_X509_value(out->cas, i)) == 0) {
-            return err_set(err, HA_EINVAL, "certificate %d is no CA; allowed: CAs as PEM", i + 1);
+            return err_set(err,
+                           HA_EINVAL,
+                           "certificate %d in the file is not a CA certificate; allowed: CA "
+                           "certificates in PEM format",
+                           i + 1);
         }
     }
     return HA_OK;
@@ -62,7 +69,8 @@ parse_cert(const char *text, size_t len, struct trust_material *out, struct err 
     if (out->chain == NULL) {
         return err_set(err,
                        HA_EINVAL,
-                       "no certificate, or a damaged one; allowed: PEM, intermediate CAs last");
+                       "the file contains no certificate, or a damaged one; allowed: a certificate "
+                       "in PEM format, followed by any intermediate CAs");
     }
     out->cert = sk_X509_shift(out->chain);
     return HA_OK;
@@ -77,12 +85,16 @@ parse_key(const char *text, size_t len, struct trust_material *out, struct err *
     out->key = bio == NULL ? NULL : PEM_read_bio_PrivateKey(bio, NULL, NULL, no_password);
     BIO_free(bio);
     if (out->key == NULL) {
-        return err_set(err, HA_EINVAL, "no usable private key; allowed: PEM without a passphrase");
+        return err_set(err,
+                       HA_EINVAL,
+                       "the file contains no usable private key; allowed: a key in PEM format "
+                       "without a passphrase");
     }
     if (X509_check_private_key(out->cert, out->key) != 1) {
         return err_set(err,
                        HA_EINVAL,
-                       "it does not fit the certificate; allowed: the key that it was issued for");
+                       "the private key does not match the certificate; allowed: the key that the "
+                       "certificate was issued for");
     }
     return HA_OK;
 }
@@ -95,7 +107,9 @@ parse_text(char *text, size_t len, parse_fn parse, struct trust_material *out, s
     if (envfile_clean(text, len, NULL) == HA_OK) {
         return parse(text, strlen(text), out, err);
     }
-    return parse(text, len, out, err) == HA_OK ? HA_OK : err_prefix(err, "UTF-16, or no text");
+    return parse(text, len, out, err) == HA_OK
+               ? HA_OK
+               : err_prefix(err, "the file is UTF-16 or binary data");
 }
 
 static int
@@ -109,7 +123,8 @@ load(const char *path, parse_fn parse, struct trust_material *out, struct err *e
         return err_set(err, HA_EIO, "%s; allowed: a file that can be read", strerror(errno));
     }
     if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size > TRUST_FILE_MAX) {
-        rc = err_set(err, HA_EINVAL, "not a regular file, or too big; allowed: PEM, up to 1 MB");
+        rc = err_set(
+            err, HA_EINVAL, "not a regular file, or too large; allowed: a PEM file of up to 1 MB");
     } else {
         const size_t size = (size_t)st.st_size + 1;
         char *text = OPENSSL_malloc(size);
@@ -140,9 +155,10 @@ explain_dates(const X509_STORE_CTX *check, time_t now, struct err *err)
     }
     return err_set(err,
                    HA_EINVAL,
-                   "%s %s %s UTC, and the clock here says %s; allowed: a certificate that is "
-                   "valid now (replace it, or set the clock)",
-                   X509_STORE_CTX_get_error_depth(check) == 0 ? "it" : "its CA",
+                   "%s %s %s UTC, and this machine's clock shows %s. Replace the certificate, or "
+                   "correct the clock",
+                   X509_STORE_CTX_get_error_depth(check) == 0 ? "the certificate"
+                                                              : "the certificate's CA",
                    is_past ? "expired at" : "is not valid before",
                    limit,
                    here);
@@ -172,7 +188,7 @@ judge_chain(const struct trust_files *files,
     } else if (fault != X509_V_OK) {
         rc = err_set(err,
                      HA_EINVAL,
-                     "%s; allowed: a TLS server's certificate that leads to a root CA in "
+                     "%s; allowed: a TLS server certificate whose chain ends at a root CA in "
                      "HA_TLS_CA_FILE=%s",
                      X509_verify_cert_error_string(fault),
                      files->ca);
@@ -190,14 +206,15 @@ judge(const struct trust_files *files, const struct trust_material *m, time_t no
     if (files->address != NULL && X509_check_ip_asc(m->cert, files->address, 0) != 1) {
         return err_set(err,
                        HA_EINVAL,
-                       "it does not name this member; allowed: one with subjectAltName IP:%s",
+                       "the certificate does not include this member's IP address; allowed: a "
+                       "certificate with subjectAltName IP:%s",
                        files->address);
     }
     if (X509_get_signature_info(m->cert, &digest, NULL, NULL, NULL) != 1 || digest == NID_undef) {
         return err_set(err,
                        HA_EINVAL,
-                       "its signature has no digest, which channel binding needs; allowed: one "
-                       "that is signed with ECDSA or RSA");
+                       "the certificate's signature algorithm does not work with PostgreSQL's "
+                       "channel binding; allowed: a certificate that is signed with ECDSA or RSA");
     }
     return judge_chain(files, m, now, err);
 }

@@ -38,8 +38,9 @@ check_is_agent(const struct trust_files *files, const X509 *cert, struct err *er
     if (kind == TRUST_POSTGRES || kind == TRUST_GATEWAY) {
         return err_set(err,
                        HA_EINVAL,
-                       "HA_TLS_CERT_FILE=%s: its OU is that of a server or gateway, so nobody "
-                       "would take it for an agent's; allowed: any other OU",
+                       "HA_TLS_CERT_FILE=%s: the certificate's organizational unit (OU) is "
+                       "reserved for PostgreSQL servers or gateways, so clients would not accept "
+                       "it from an agent; allowed: any other OU",
                        files->cert);
     }
     return HA_OK;
@@ -162,12 +163,13 @@ warn_of_expiry(struct trust_keeper *k, int whom, time_t now)
     end = trust_material_expiry(m);
     /* Some PKIs issue for a day, and renew when a third of it is left. */
     if (end - now < TRUST_WARN_S && end - now < (end - timegm(&begin)) / 5) {
-        (void)snprintf(k->problem,
-                       sizeof k->problem,
-                       "%s_CERT_FILE=%s: it expires within %lld h; replace it",
-                       files.prefix,
-                       files.cert,
-                       (long long)(end - now) / 3600 + 1);
+        (void)snprintf(
+            k->problem,
+            sizeof k->problem,
+            "%s_CERT_FILE=%s: the certificate expires within %lld h. Replace it before then",
+            files.prefix,
+            files.cert,
+            (long long)(end - now) / 3600 + 1);
     }
 }
 
@@ -185,7 +187,7 @@ trust_keeper_refresh(struct trust_keeper *keeper, time_t now)
     if (err.code != HA_OK) {
         (void)snprintf(keeper->problem,
                        sizeof keeper->problem,
-                       "%.460s; the previous certificates stay in force",
+                       "%.460s; the previous certificates remain in use",
                        err.text);
     } else {
         warn_of_expiry(keeper, FOR_POSTGRES, now);
@@ -279,10 +281,11 @@ trust_keeper_issue_gateway(const struct trust_keeper *keeper,
 
     *out = NULL;
     if (keeper->config.cert_file[0] != '\0') {
-        return err_set(err,
-                       HA_EREFUSED,
-                       "this cluster has certificates of an own PKI; give the gateway "
-                       "HA_TLS_CERT_FILE, HA_TLS_KEY_FILE and HA_TLS_CA_FILE as well");
+        return err_set(
+            err,
+            HA_EREFUSED,
+            "this cluster uses certificates from your own CA, so Hawser cannot issue one. Set "
+            "HA_TLS_CERT_FILE, HA_TLS_KEY_FILE and HA_TLS_CA_FILE for the gateway too");
     }
     bio = BIO_new_mem_buf(public_key, (int)strnlen(public_key, PUBLIC_KEY_MAX));
     issued.key = bio == NULL ? NULL : PEM_read_bio_PUBKEY(bio, NULL, NULL, no_password);

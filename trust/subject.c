@@ -129,10 +129,10 @@ write_client(const char *name, X509 *cert, struct err *err)
     if (name[strspn(name, NAME_CHARACTERS "@")] != '\0' || is_address(name) ||
         !add_field(cert, NID_organizationalUnitName, UNITS[TRUST_CLIENT]) ||
         !add_field(cert, NID_commonName, name)) {
-        return err_set(
-            err,
-            HA_EINVAL,
-            "not a name for a client; allowed: 1 to 64 letters, digits and -_.@, but no address");
+        return err_set(err,
+                       HA_EINVAL,
+                       "invalid name for a client certificate; allowed: 1 to 64 letters, digits "
+                       "and -_.@, but not an IP address");
     }
     return HA_OK;
 }

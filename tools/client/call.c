@@ -125,7 +125,7 @@ finish(struct call *call)
 static void
 fail(struct call *call, const char *text, const char *advice)
 {
-    (void)snprintf(call->result.error, CALL_ERROR_MAX, "%.180s%.130s", text, advice);
+    (void)snprintf(call->result.error, CALL_ERROR_MAX, "%.256s%.380s", text, advice);
     text_make_printable(call->result.error); /* libcurl quotes names from a certificate */
     forget_answer(call);
     finish(call);
@@ -331,7 +331,7 @@ after_greeting(struct call *call)
     } else if (call->target == NULL) {
         finish(call);
     } else if (!is_tls(call) && !greeting_fits_url(&greeting, call->url)) {
-        fail(call, "this address leads to another agent: ", greeting.to);
+        fail(call, "a different agent responds at this address: ", greeting.to);
     } else {
         begin_signed(call, key, greeting.to, greeting.time_s);
     }
@@ -345,17 +345,19 @@ after_failure(struct call *call, CURLcode code)
     if (code == CURLE_PEER_FAILED_VERIFICATION && can_learn(call)) {
         begin(call, STEP_LEARN); /* the CA may have been replaced */
     } else if (code == CURLE_PEER_FAILED_VERIFICATION) {
-        fail(call, text, "; check the agent's address, HA_TLS_CA_FILE and both clocks");
+        fail(call,
+             text,
+             "; check the agent's address, HA_TLS_CA_FILE, and the clocks of both machines");
     } else if (code == CURLE_SSL_CONNECT_ERROR && (strstr(text, "wrong version number") != NULL ||
                                                    strstr(text, "packet length") != NULL)) {
         fail(call,
-             "it answers without TLS",
-             "; it is starting and has not found its own address yet (see its log), or it is of "
-             "level 1 and has to be named as http://");
+             "the agent responds without TLS",
+             "; either it is still starting and has not found its own address (see its log), or it "
+             "is a very old release (protocol version 1), whose URL must start with http://");
     } else if (strstr(text, "alert") != NULL || code == CURLE_SSL_CERTPROBLEM) {
         fail(call, text, "; check the client certificate: HA_TLS_CERT_FILE, HA_TLS_KEY_FILE");
     } else if (code == CURLE_WRITE_ERROR) {
-        fail(call, "the answer is too long, or is not JSON", "");
+        fail(call, "the response is too long, or is not JSON", "");
     } else {
         fail(call, text, code == CURLE_SSL_CACERT_BADFILE ? "; check HA_TLS_CA_FILE" : "");
     }
@@ -375,21 +377,25 @@ after_answer(struct call *call)
         r->json = json_loadb(call->received, call->len, JSON_REJECT_DUPLICATES, NULL);
     }
     if (is_streaming(call)) {
-        fail(call, "the agent ended the stream", "");
+        fail(call, "the agent closed the connection", "");
     } else if (call->step != STEP_REQUEST && r->status == 200 && keys->n > 0) {
         after_greeting(call);
     } else if (call->step == STEP_LEARN) {
         /* Nobody knows who said this, so it is an error and never an answer. */
         const char *said = json_string_value(json_object_get(r->json, "text"));
 
-        (void)snprintf(text, sizeof text, "HTTP %ld, not verified: ", r->status);
+        (void)snprintf(text,
+                       sizeof text,
+                       "HTTP %ld from a server whose identity could not be verified: ",
+                       r->status);
         fail(call, text, said == NULL ? "no reason is given" : said);
     } else if (call->step == STEP_GREET && r->status == 404 && !is_tls(call) && old != NULL &&
                call->target != NULL) {
         begin_signed(call, old, "", (int64_t)time(NULL));
     } else {
         if (r->json == NULL) {
-            (void)snprintf(r->error, sizeof r->error, "HTTP %ld without JSON", r->status);
+            (void)snprintf(
+                r->error, sizeof r->error, "the response (HTTP %ld) is not JSON", r->status);
         }
         finish(call);
     }
@@ -441,7 +447,7 @@ advance(struct caller *caller)
             end_awaiting(call);
         }
         if (call->step != STEP_DONE && is_late(call)) {
-            fail(call, "no answer in time", "");
+            fail(call, "the agent did not respond in time", "");
         }
     }
 }
@@ -515,14 +521,17 @@ call_start(struct caller *caller, const struct call_request *request)
     call->request.body = call->body = copy(request->body);
     call->until_ms = clock_ms() + request->timeout_ms;
     if (request->is_signed && caller->config->keys.n == 0) {
-        fail(call, "there is no secret to sign the request with", "");
+        fail(call, "no secret is configured to authenticate the request", "");
     } else if (!has_ca(caller) && can_learn(call) && is_anybody_learning(caller)) {
         call->step = STEP_AWAIT;
         call->await_until_ms = clock_ms() + AWAIT_MS;
     } else if (!has_ca(caller) && can_learn(call)) {
         begin(call, STEP_LEARN);
     } else if (!has_ca(caller) && is_tls(call) && !caller->config->allows_unverified) {
-        fail(call, "the agent cannot be verified without a secret or HA_TLS_CA_FILE", "");
+        fail(call,
+             "cannot verify the agent's certificate, because neither a secret nor HA_TLS_CA_FILE "
+             "is set",
+             "");
     } else {
         begin_verified(call);
     }

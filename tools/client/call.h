@@ -17,7 +17,7 @@
 #include "trust/requests/http_auth.h"
 
 #define CALL_BODY_MAX ((size_t)4 * 1024 * 1024) /* of an answer, and of one line of a stream */
-#define CALL_ERROR_MAX 320
+#define CALL_ERROR_MAX 640
 #define CALLER_FDS_MAX 16
 
 struct caller;

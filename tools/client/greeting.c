@@ -41,21 +41,24 @@ greeting_read(const struct http_keys *keys,
     if (out->to == NULL || out->ca == NULL || out->time_s <= 0 || out->time_s > TIME_MAX_S ||
         strlen(out->to) >= HTTP_AUTH_TO_MAX ||
         out->to[strspn(out->to, "0123456789abcdef.:/")] != 0) {
-        return err_set(err, HA_ECORRUPT, "the answer to /hawser/ca is not that of an agent");
+        return err_set(err,
+                       HA_ECORRUPT,
+                       "the server at this address is not a Hawser agent (its response to "
+                       "/hawser/ca is invalid)");
     }
     *key = id == NULL ? NULL : http_keys_find(keys, id);
     if (*key == NULL) {
         return err_set(err,
                        HA_ENOTFOUND,
-                       "the agent does not know this secret: %s_FILE must name the file that the "
-                       "agents have",
+                       "the agent does not accept this secret. Set %s_FILE to a file with the same "
+                       "secret that the agents have",
                        http_role_variable(keys->at[0].role));
     }
     if (proof == NULL || !http_auth_is_proven(*key, out, proof)) {
         return err_set(err,
                        HA_EAUTH,
-                       "the answer to /hawser/ca is not made with this cluster's secret: somebody "
-                       "else answers at this address");
+                       "the server at this address could not prove that it has this cluster's "
+                       "secret, so it is not one of the cluster's agents");
     }
     return HA_OK;
 }

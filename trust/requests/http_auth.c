@@ -311,13 +311,17 @@ remember(
         if (nonces[i].until_s < now_s) {
             room = &nonces[i];
         } else if (strcmp(nonces[i].text, text) == 0) {
-            return reason_set(
-                err, HA_EAUTH, REASON_SIGNATURE_STALE, "this request was received before");
+            return reason_set(err,
+                              HA_EAUTH,
+                              REASON_SIGNATURE_STALE,
+                              "this signed request was already received once; sign it again");
         }
     }
     if (room == NULL) {
         /* A nonce forgotten early would allow its request to be repeated. */
-        return err_set(err, HA_EBUSY, "too many signed requests of this role; try again shortly");
+        return err_set(err,
+                       HA_EBUSY,
+                       "too many recent requests were signed with this secret; try again shortly");
     }
     room->until_s = until_s;
     memcpy(room->text, text, sizeof room->text);
@@ -340,8 +344,8 @@ check_fresh(struct http_auth *auth,
             err,
             HA_EAUTH,
             REASON_SIGNATURE_STALE,
-            "signed %lld s %s by this agent's clock, %d are accepted: synchronize the "
-            "clocks (NTP), or sign with the time of /hawser/ca",
+            "by this agent's clock, the request was signed %lld s %s, but the limit is %d s. "
+            "Synchronize the clocks with NTP, or sign with the time that /hawser/ca returns",
             llabs(now_s - time_s),
             time_s > now_s ? "in the future" : "ago",
             window_s);
@@ -350,7 +354,7 @@ check_fresh(struct http_auth *auth,
         return reason_set(err,
                           HA_EAUTH,
                           REASON_SIGNATURE_STALE,
-                          "signed before this agent started; sign it again");
+                          "the request was signed before this agent started; sign it again");
     }
     return remember(auth->nonces[role], parts->nonce, time_s + window_s, now_s, err);
 }
@@ -365,8 +369,12 @@ refuse_recipient(const char *own, const char *named, struct err *err)
     for (size_t i = 0; own[i] != 0 && own[i] == named[i] && part < 2; i++) {
         part += own[i] == '/';
     }
-    return reason_set(
-        err, HA_EAUTH, REASON_SIGNATURE_STALE, "signed for %s (%s)", others[part], named);
+    return reason_set(err,
+                      HA_EAUTH,
+                      REASON_SIGNATURE_STALE,
+                      "the request was signed for %s (%s)",
+                      others[part],
+                      named);
 }
 
 int
@@ -382,15 +390,18 @@ http_auth_check(struct http_auth *auth,
 
     *key = NULL;
     if (header == NULL || header[0] == '\0') {
-        return err_set(err, HA_EAUTH, "this request must be signed");
+        return err_set(
+            err, HA_EAUTH, "this request must be signed with one of the cluster's secrets");
     }
     if (!parse_header(header, &parts)) {
-        return err_set(err, HA_EAUTH, "the Authorization header is not one of ours");
+        return err_set(err, HA_EAUTH, "the Authorization header is not a valid Hawser signature");
     }
     const bool is_old = parts.id[0] == 0;
     if (is_old && !request->allows_level_1) {
-        return err_set(
-            err, HA_EAUTH, "a signature of level 1 names no agent: use the hactl of this image");
+        return err_set(err,
+                       HA_EAUTH,
+                       "the request is signed in the format of protocol version 1, which this "
+                       "agent no longer accepts. Use the hactl from this agent's image");
     }
     const struct http_key *named = is_old ? http_keys_of_role(&auth->keys, HTTP_ROLE_LEVEL_1)
                                           : http_keys_find(&auth->keys, parts.id);
@@ -399,7 +410,8 @@ http_auth_check(struct http_auth *auth,
         compute_request(named, request, &parts, expected);
     }
     if (named == NULL || !is_same(expected, parts.hmac)) {
-        return err_set(err, HA_EAUTH, "the signature is not made with a secret of this cluster");
+        return err_set(
+            err, HA_EAUTH, "the request was not signed with one of this cluster's secrets");
     }
     *key = named;
     if (!is_old && strcmp(parts.to, request->to) != 0) {

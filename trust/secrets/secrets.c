@@ -182,8 +182,8 @@ check_owner_of_other(const struct secret *secret, const char *name, struct err *
     }
     return err_set(err,
                    HA_EINVAL,
-                   "%s_FILE=%s: it belongs to user id %u; allowed: root, or the owner of the first "
-                   "generation's file",
+                   "%s_FILE=%s: the file belongs to user id %u; allowed: a file that belongs to "
+                   "root, or to the owner of the main file of this secret",
                    name,
                    path,
                    (unsigned)other.st_uid);
@@ -237,9 +237,9 @@ judge(const struct secrets *s, unsigned p, unsigned g, struct err *err)
     if (secret_strength_bits(text->bytes) < least_bits) {
         return err_set(err,
                        HA_EINVAL,
-                       "%s: too weak; allowed: a text with at least %u bits of chance, such as the "
-                       "output of `openssl rand -hex 24` (for a cluster that already runs with it: "
-                       "HA_LEGACY_SECRETS=use)",
+                       "%s: too weak; allowed: a random text with at least %u bits of entropy, "
+                       "such as the output of `openssl rand -hex 24` (if your cluster already uses "
+                       "this secret, set HA_LEGACY_SECRETS=use)",
                        source_of(s, p, g, source),
                        least_bits);
     }
@@ -248,8 +248,8 @@ judge(const struct secrets *s, unsigned p, unsigned g, struct err *err)
             is_same(text, &s->of[before].generations[SECRET_OTHER])) {
             return err_set(err,
                            HA_EINVAL,
-                           "%s: the same as %s; allowed: a separate secret for each purpose (for "
-                           "a cluster that already runs with it: HA_LEGACY_SECRETS=use)",
+                           "%s: the same as %s; allowed: a separate secret for each purpose (if "
+                           "your cluster already uses this secret, set HA_LEGACY_SECRETS=use)",
                            source_of(s, p, g, source),
                            PURPOSES[before].variable);
         }
@@ -335,8 +335,8 @@ fill(struct secrets *s, const struct secrets *before, struct err *err)
                 (g == SECRET_USED && derive_unmarked(s, p) != HA_OK)) {
                 return err_set(err,
                                HA_EFAILED,
-                               "%s_FILE is not set, and OpenSSL cannot derive that secret (scrypt "
-                               "needs 32 MB); set it",
+                               "%s_FILE is not set, and OpenSSL could not generate that secret "
+                               "(scrypt needs 32 MB of memory). Set the variable",
                                PURPOSES[p].variable);
             }
         }
@@ -406,38 +406,40 @@ void
 secrets_warn(const struct secrets *secrets, secrets_warn_fn warn, void *data)
 {
     char source[SOURCE_MAX];
-    char text[SOURCE_MAX + 160];
+    char text[SOURCE_MAX + 256];
     struct stat st;
 
     if (secrets->legacy != SECRETS_LEGACY_OFF) {
         warn(data,
-             "HA_LEGACY_SECRETS is set: secrets that can be guessed are accepted; rotate them, "
-             "then remove the variable (docs/guide/security.md)");
+             "HA_LEGACY_SECRETS is set, so weak secrets that an attacker could guess are accepted. "
+             "Rotate the secrets, and then remove the variable. See docs/guide/security.md");
     }
     if (is_superusers(secrets, &secrets->of[SECRET_PCP].generations[SECRET_USED])) {
         warn(data,
-             "PCP_PASSWORD is the superuser's password: the gateways have it, and PCP sends its "
-             "MD5 hash without TLS; a separate secret is safer (docs/guide/security.md)");
+             "PCP_PASSWORD (for managing Pgpool-II) is the same as the superuser's password. The "
+             "gateways store it, and its MD5 hash is sent without TLS, so use a separate secret. "
+             "See docs/guide/security.md");
     }
     for (unsigned p = 0; p < SECRET_COUNT; p++) {
         if (has_mark_that_matters(secrets, p)) {
             (void)snprintf(text,
                            sizeof text,
-                           "%s: it begins with a byte order mark, which counts between members and "
-                           "gateways: give all the same file, or rotate the secret",
+                           "%s: the secret begins with an invisible byte order mark, which members "
+                           "and gateways treat as part of it. Give all of them the same file, or "
+                           "rotate the secret",
                            source_of(secrets, p, SECRET_USED, source));
             warn(data, text);
         }
         for (unsigned g = 0; g < SECRET_GENERATIONS; g++) {
             if (stat(secrets->of[p].paths[g], &st) == 0 && is_exposed(&st)) {
-                (void)snprintf(
-                    text,
-                    sizeof text,
-                    "%s: other users can read it or write it (mode %04o, owner %u), perhaps "
-                    "through SQL; set mode 0400, for the user that starts this program",
-                    source_of(secrets, p, g, source),
-                    (unsigned)st.st_mode & 0777,
-                    (unsigned)st.st_uid);
+                (void)snprintf(text,
+                               sizeof text,
+                               "%s: other users can read or write this secret file (mode %04o, "
+                               "owner %u), possibly even through SQL. Set its mode to 0400, and "
+                               "its owner to the user that starts this program",
+                               source_of(secrets, p, g, source),
+                               (unsigned)st.st_mode & 0777,
+                               (unsigned)st.st_uid);
                 warn(data, text);
             }
         }

@@ -66,7 +66,8 @@ wait_for_end(struct change *ch, int64_t number)
                     "job %lld (%s) %s%s",
                     (long long)newest,
                     picture_text(b, "job.kind"),
-                    picture_text(b, "job.node")[0] == 0 ? "waits for the primary" : "runs on ",
+                    picture_text(b, "job.node")[0] == 0 ? "is waiting for a primary"
+                                                        : "is running on ",
                     picture_text(b, "job.node"));
         if (runs && strcmp(shown, ch->text) != 0 && !c->options.is_json) {
             (void)fprintf(c->err, "hactl: %s\n", ch->text);
@@ -75,7 +76,9 @@ wait_for_end(struct change *ch, int64_t number)
         heard_ms = b != NULL ? client_now_ms() : heard_ms;
         json_decref(b);
         if (client_now_ms() - heard_ms > SILENCE_MS) {
-            change_note(ch, "no agent reports on backups any more");
+            change_note(ch,
+                        "the agents have stopped reporting on the backup job, so its result is "
+                        "unknown. To check the cluster, run: hactl status");
             return NULL;
         }
         if (!polling_has_time(&polling)) {
@@ -143,7 +146,7 @@ run_job(struct context *c, const char *action, const char *topic)
     } else {
         (void)snprintf(ch.text,
                        sizeof ch.text,
-                       "%s by %s: %s",
+                       "%s on %s: %s",
                        topic,
                        picture_text(result, "node"),
                        picture_text(result, "text"));
@@ -160,7 +163,8 @@ run_job(struct context *c, const char *action, const char *topic)
         status = change_report(&ch, status, done);
     }
     if (has_verdict && !c->options.is_json) {
-        (void)fprintf(c->out, "The drill has %s\n", status == EXIT_YES ? "passed" : "failed");
+        (void)fprintf(
+            c->out, "The test restore has %s\n", status == EXIT_YES ? "passed" : "failed");
     }
     return status;
 }
@@ -184,17 +188,18 @@ drop_wal(struct context *c)
         ch.reason = REASON_NEEDS_FORCE;
         return change_fail(&ch,
                            EXIT_REFUSED,
-                           "without the WAL that waits, no time between the repository's failure "
-                           "and the next backup can ever be restored; add --force");
+                           "this discards the WAL that has not been archived. You could then never "
+                           "restore to a time between the failure of the backup repository and the "
+                           "next backup. If you accept that, add --force");
     }
     json_t *body = json_pack("{s:s, s:b}", "action", "drop-wal", "force", true);
 
     status = change_post(&ch, PATH, body);
     json_decref(body);
-    return change_report(
-        &ch,
-        status,
-        "The WAL that waits is given up. A backup begins when the repository works again");
+    return change_report(&ch,
+                         status,
+                         "The WAL that was waiting to be archived is discarded. A new backup "
+                         "starts when the backup repository works again");
 }
 
 static void
@@ -257,11 +262,8 @@ list(struct context *c)
         } else if (a.status == 200) {
             print_list(json_object_get(a.json, "backups"), c->out);
         } else if (status == EXIT_UNREACHABLE || a.status == 502) {
-            (void)snprintf(ch.text,
-                           sizeof ch.text,
-                           "%s: %s",
-                           a.url,
-                           a.json != NULL ? picture_text(a.json, "text") : a.error);
+            change_note(
+                &ch, "%s: %s", a.url, a.json != NULL ? picture_text(a.json, "text") : a.error);
         }
         status = a.status == 200 ? EXIT_YES : a.status != 0 ? EXIT_REFUSED : status;
         answer_free(&a);

@@ -83,8 +83,11 @@ add_table(PGconn *conn, const char *name, struct words *argv, struct err *err)
         rc = err_set(
             err, HA_ENOTFOUND, "database %s had no table %s at that time", PQdb(conn), name);
     } else if (strcmp(PQgetvalue(found, 0, 0), "1") != 0) {
-        rc = err_set(
-            err, HA_EINVAL, "--table %s: allowed: one of %s", name, PQgetvalue(found, 0, 2));
+        rc = err_set(err,
+                     HA_EINVAL,
+                     "--table %s matches several tables. Specify one of: %s",
+                     name,
+                     PQgetvalue(found, 0, 2));
     } else {
         const char *oid = PQgetvalue(found, 0, 1);
 
@@ -139,7 +142,7 @@ pass_on(int from, FILE *to, struct err *err)
     while ((len = read(from, bytes, sizeof bytes)) > 0 &&
            small_file_write(fileno(to), bytes, (size_t)len)) {
     }
-    return len == 0 ? HA_OK : err_set(err, HA_EIO, "the dump is not whole: %s", strerror(errno));
+    return len == 0 ? HA_OK : err_set(err, HA_EIO, "the dump is incomplete: %s", strerror(errno));
 }
 
 /* As the owner of the copy, because the agent has named the program. */
@@ -186,7 +189,7 @@ dump_start(const struct context *c,
     *out_fd = ends[0];
     if (pid < 0) {
         (void)close(ends[0]);
-        return err_set(err, HA_EFAILED, "there is no process for pg_dump");
+        return err_set(err, HA_EFAILED, "could not start pg_dump");
     }
     return pid;
 }
@@ -206,7 +209,7 @@ run(const struct context *c, const json_t *copy, const struct words *options, st
     (void)close(fd);
     return (waitpid(pid, &status, 0) == pid && status == 0) || rc != HA_OK
                ? rc
-               : err_set(err, HA_EFAILED, "the dump is not whole: pg_dump has failed");
+               : err_set(err, HA_EFAILED, "pg_dump failed, so the dump is incomplete");
 }
 
 enum exit_status
@@ -221,9 +224,9 @@ dump_write(struct context *c, const json_t *copy)
     }
     environment_login(&c->options.uri);
     if (only[0] != '\0' && strcmp(only, c->options.uri.database) != 0) {
-        (void)fputs(
-            "hactl: refused: the copy has only another database; first: hactl backups close\n",
-            c->err);
+        (void)fputs("hactl: refused: the open backup copy contains only a different database. Run "
+                    "hactl backups close, and then open the backups again\n",
+                    c->err);
         return EXIT_REFUSED;
     }
     add(&argv, "--format=", c->options.open.is_custom ? "custom" : "plain");
