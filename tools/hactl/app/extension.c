@@ -7,10 +7,11 @@
 
 /* clang-format off */
 static const char MISSING_SQL[] =
-    "SELECT concat('the server lacks the extension ', $1::text, coalesce('; it has ' ||"
-    " (SELECT min(name) FROM pg_available_extensions"
-    "  WHERE translate(lower($1), '-', '_') IN (translate(name, '-', '_'), 'pg' || name)),"
-    " '; an image with its package has it (docs/install/images.md)'))"
+    "SELECT concat('the server does not have the extension ', $1::text, coalesce('; it has '"
+    " || (SELECT min(name) FROM pg_available_extensions"
+    "  WHERE translate(lower($1), '-', '_') IN (translate(name, '-', '_'), 'pg' || name))"
+    " || ' instead',"
+    " '; to add it, use an image that includes its package (docs/install/images.md)'))"
     " WHERE $1 NOT IN (SELECT name FROM pg_available_extensions)";
 
 /* The missing one that is required most indirectly. */

@@ -48,13 +48,13 @@ read_comment(struct foreign *dump, const char *text, struct err *err)
     if (strcmp(text, CLUSTER_HEADING) == 0) {
         (void)err_set(err,
                       HA_EINVAL,
-                      "that is a pg_dumpall, with all roles and databases; allowed: a pg_dump of "
-                      "one database");
+                      "this file is the output of pg_dumpall, with all roles and databases. Use "
+                      "pg_dump to dump a single database instead");
     } else if (major > dump->own_major) {
         (void)err_set(err,
                       HA_EINVAL,
-                      "the dump is of PostgreSQL %ld, which is newer than this cluster's %d; "
-                      "upgrade the cluster first",
+                      "the dump comes from PostgreSQL %ld, but this cluster runs the older version "
+                      "%d. Upgrade the cluster first",
                       major,
                       dump->own_major);
     }
@@ -81,15 +81,16 @@ foreign_judge(struct foreign *dump, enum script_item item, const char *text, str
     if (item == SCRIPT_COMMENT) {
         read_comment(dump, text, err);
     } else if (!dump->has_heading) {
-        (void)err_set(err,
-                      HA_EINVAL,
-                      "that is no dump, because it does not begin with \"" HEADING
-                      "\"; allowed: the output of pg_dump alone");
+        (void)err_set(
+            err,
+            HA_EINVAL,
+            "this file is not a PostgreSQL dump, because it does not begin with \"" HEADING
+            "\". Use the unmodified output of pg_dump");
     } else if (item == SCRIPT_COMMAND && !script_is_one_of(text, OF_PG_DUMP)) {
         (void)err_set(err,
                       HA_EINVAL,
-                      "the dump has the backslash command %.*s, which pg_dump does not write, and "
-                      "no load runs",
+                      "the dump contains the psql command %.*s, which pg_dump does not write and "
+                      "which Hawser does not run. Use the unmodified output of pg_dump",
                       (int)strcspn(text, " \t"),
                       text);
         text_make_printable(err->text);

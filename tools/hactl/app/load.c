@@ -17,8 +17,9 @@
 
 /* clang-format off */
 static const char OF_SUPERUSER_SQL[] =
-    "SELECT format('%s belongs to a superuser, and a dump runs with its owner''s rights;"
-    " allowed: a database of an ordinary role', datname) FROM pg_database, pg_roles r"
+    "SELECT format('the database %s belongs to a superuser, so the dump would run with superuser"
+    " rights. Use a database that belongs to an ordinary role', datname)"
+    " FROM pg_database, pg_roles r"
     " WHERE datname = $1 AND rolsuper AND pg_has_role(datdba, r.oid, 'MEMBER')";
 
 /* What users have made depends on a schema or on its owner. */
@@ -92,7 +93,8 @@ open_dump(const char *path, struct err *err)
         (void)close(fd);
         return err_set(err,
                        HA_EINVAL,
-                       "%s: allowed: a file or a pipe; pg_restore --file makes one of a directory",
+                       "%s: expected a file or a pipe. To convert a directory-format dump into a "
+                       "file, use pg_restore --file",
                        path);
     }
     return fd;
@@ -126,8 +128,8 @@ app_load(struct app *app)
     replace_live(app,
                  &staging,
                  &live,
-                 "has the dump's data, and its role owns all of them. The dump's grants, "
-                 "tablespaces and settings of the database are left out");
+                 "now contains the data from the dump, and its role owns all objects. The dump's "
+                 "grants, tablespaces and database settings were not loaded");
 }
 
 /* PostgreSQL changes no locale, so the data move to a new database. */
@@ -146,8 +148,8 @@ change_locale(struct app *app)
     if (!c->options.is_forced && !is_empty(app, app->name) && app->err.code == HA_OK) {
         (void)err_set(&app->err,
                       HA_EINVAL,
-                      "%s is copied for another locale, and what is committed meanwhile would be "
-                      "missing. Stop the application, and add --force",
+                      "changing the locale copies the database %s, and commits made during the "
+                      "copy would be lost. Stop the application, and then add --force",
                       app->name);
     }
     staging_begin(&staging, app, &live);
@@ -161,7 +163,7 @@ change_locale(struct app *app)
         (void)fclose(dump);
         client_end_dump(app, pid);
     }
-    replace_live(app, &staging, &live, "has that locale now");
+    replace_live(app, &staging, &live, "now has the requested locale");
 }
 
 void
@@ -180,7 +182,7 @@ app_alter(struct app *app)
     }
     (void)snprintf(app->done,
                    sizeof app->done,
-                   "%s %s what was asked for",
+                   "%s %s the requested locale or extensions",
                    app->name,
                    o->is_dry_run ? "can have" : "has");
     if (o->is_dry_run) {

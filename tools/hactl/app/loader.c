@@ -106,7 +106,7 @@ refuse_broken_dump(const struct loader *l)
     if (sql_is_well(s)) {
         (void)err_set(s->err,
                       l->foreign != NULL ? HA_EINVAL : HA_EFAILED,
-                      "the dump is cut short, or has a zero byte");
+                      "the dump is truncated, or contains a zero byte");
     }
 }
 
@@ -122,7 +122,8 @@ copy_rows(struct loader *l, const struct sql *s)
     if (item == SCRIPT_BROKEN) {
         refuse_broken_dump(l);
     }
-    (void)PQputCopyEnd(s->conn, item == SCRIPT_END ? NULL : "the rows are not whole");
+    (void)PQputCopyEnd(s->conn,
+                       item == SCRIPT_END ? NULL : "the table data in the dump is incomplete");
     return PQgetResult(s->conn);
 }
 
@@ -292,8 +293,8 @@ run_with_owners_rights(struct loader *l)
         script_next_rows(&l->script) != SCRIPT_END) {
         (void)err_set(s->err,
                       HA_EINVAL,
-                      "the application may not do that; pg_dump --exclude-table-data leaves a "
-                      "table's rows out");
+                      "the application's role is not allowed to load these rows. To omit a table's "
+                      "rows from the dump, use pg_dump --exclude-table-data");
     }
 }
 
@@ -325,7 +326,10 @@ follow_settings(struct loader *l)
 
     l->script.has_escapes = is_standard != NULL && strcmp(is_standard, "off") == 0;
     if (sql_is_well(s) && pg_valid_server_encoding_id(PQclientEncoding(s->conn)) == 0) {
-        (void)err_set(s->err, HA_EINVAL, "allowed: a dump with --encoding=UTF8");
+        (void)err_set(s->err,
+                      HA_EINVAL,
+                      "the dump's encoding is not supported. Create the dump again with pg_dump "
+                      "--encoding=UTF8");
     }
 }
 
@@ -347,7 +351,7 @@ run_item(struct loader *l, enum script_item item)
     text_make_printable(beginning);
     if (verdict == FOREIGN_NAME) {
         (void)fprintf(l->staging->app->change.context->err,
-                      "hactl: note: left out, because it needs a superuser: %s\n",
+                      "hactl: note: skipped a statement that needs a superuser: %s\n",
                       beginning);
     } else if (l->foreign != NULL) {
         run_foreign(l, verdict);
@@ -358,7 +362,7 @@ run_item(struct loader *l, enum script_item item)
     if (err->code != HA_OK) {
         const struct err why = *err;
 
-        (void)err_set(err, why.code, "%s, at: %s", why.text, beginning);
+        (void)err_set(err, why.code, "%s, in the statement: %s", why.text, beginning);
     }
     show_progress(l);
 }
@@ -404,6 +408,7 @@ loader_run_foreign(struct staging *staging, FILE *dump)
     if (!foreign.has_entry && sql_is_well(&staging->loader)) {
         (void)err_set(staging->loader.err,
                       HA_EINVAL,
-                      "the dump has no object, so it may be of the wrong database");
+                      "the dump contains no tables or other objects. Check that you dumped the "
+                      "right database");
     }
 }

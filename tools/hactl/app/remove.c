@@ -12,7 +12,8 @@
 
 /* clang-format off */
 static const char FOREIGN_SQL[] =
-    "SELECT format('the role %s is no application''s', rolname) FROM pg_roles WHERE rolname = $1"
+    "SELECT format('the role %s is a system or superuser role, not an application', rolname)"
+    " FROM pg_roles WHERE rolname = $1"
     "  AND (rolsuper OR rolname ~ '^(pg_|hawser_(agent|pooler|loader))'"
     "   OR (rolreplication AND oid NOT IN (SELECT datdba FROM pg_database WHERE datname = $1)))"
     " UNION ALL SELECT format('the database %s belongs to another role', datname) FROM pg_database"
@@ -44,14 +45,16 @@ refuse_declared(struct app *app, const char *section)
     if (app->err.code == HA_OK &&
         document_section(&app->change, app->change.context, section, &entries, &version) !=
             EXIT_YES) {
-        (void)err_set(&app->err, HA_EFAILED, "the agents do not tell what is declared");
+        (void)err_set(&app->err,
+                      HA_EFAILED,
+                      "could not get the list of managed roles and databases from the agents");
     }
     for (size_t i = 0; i < json_array_size(entries); i++) {
         if (strcmp(picture_text(json_array_get(entries, i), "name"), app->name) == 0) {
             (void)err_set(
                 &app->err,
                 HA_EINVAL,
-                "that %s is declared, and would come back; first type: hactl %ss unset %s",
+                "Hawser manages that %s, and would create it again. First run: hactl %ss unset %s",
                 section,
                 section,
                 app->name);
@@ -79,8 +82,9 @@ app_remove(struct app *app)
         sql_refuse(control, SQL(ELSEWHERE_SQL, app->name));
     }
     app_confirm(app,
-                drops ? "Drop its database and the kept former ones for good?"
-                      : "End its sessions and logins, and keep its data?");
+                drops ? "Permanently drop this application's database, including the copies kept "
+                        "from earlier restores?"
+                      : "Disconnect this application and block its logins? Its data is kept.");
     app->has_changed = app->err.code == HA_OK;
     sql_run_each(control, control, SQL(END_LOGINS_SQL, app->name));
     sql_run(control, SQL(END_SESSIONS, app->name));
@@ -96,7 +100,8 @@ app_remove(struct app *app)
                    sizeof app->done,
                    "%s %s",
                    app->name,
-                   drops ? "is dropped, with its role. The backups have its data until they expire"
-                         : "cannot log in any more, and its data are kept. To drop them, type the "
+                   drops ? "was dropped, together with its role. Its data remains in the backups "
+                           "until they expire"
+                         : "can no longer log in, but its data is kept. To drop the data, run the "
                            "same command with --drop-data");
 }

@@ -99,8 +99,8 @@ staging_check_room(const struct app *app, int64_t bytes, int64_t loaded)
             left < needed) {
             (void)err_set(app->primary.err,
                           HA_EINVAL,
-                          "%s has %lld MB free, and needs at least %lld MB to hold that database "
-                          "beside the live one",
+                          "%s has %lld MB of free disk space, but needs at least %lld MB to store "
+                          "the new database next to the live one",
                           picture_word(m, "name"),
                           (long long)(left >> 20),
                           (long long)(needed >> 20));

@@ -7,7 +7,8 @@
 
 /* clang-format off */
 static const char OBSTACLES_SQL[] =
-    "SELECT format('%s has the %s, which would stay with the former database; remove that first',"
+    "SELECT format('the database %s has the %s, which cannot move to the new database."
+    " Remove it first',"
     " $1::name, what) FROM ("
     " SELECT 'replication slot ' || slot_name, database FROM pg_replication_slots"
     " UNION ALL SELECT 'prepared transaction ' || gid, database FROM pg_prepared_xacts"
@@ -130,10 +131,10 @@ rename_both(const struct app *app, const char *other, const char *former)
         PQclear(PQexec(s.control.conn, "ROLLBACK"));
     }
     if (sql_is_well(&s.control) && of_live.code != HA_OK) {
-        (void)fprintf(
-            app->change.context->err,
-            "hactl: note: the sequences go back too, because the live ones cannot be read: %s\n",
-            of_live.text);
+        (void)fprintf(app->change.context->err,
+                      "hactl: note: the sequences also return to their old values, because the "
+                      "current values cannot be read: %s\n",
+                      of_live.text);
     }
 }
 
@@ -157,10 +158,10 @@ swap_in(const struct app *app, const char *other, const char *why)
     }
     sql_run(&app->control, SQL("COMMIT"));
     if (err->code != HA_OK) {
-        (void)err_set(
-            err,
-            HA_EUNKNOWN,
-            "the primary was lost in the last step, which has taken effect wholly or not at all");
+        (void)err_set(err,
+                      HA_EUNKNOWN,
+                      "the connection to the primary failed during the last step, so the databases "
+                      "were either swapped completely or not at all");
     } else if (*former != '\0') {
         /* A session that is missed here ends at its next read (fence/ha_fence/fresh.c). */
         app_run_on_standbys(app,
@@ -179,13 +180,13 @@ swap_tell(struct app *app, const char *state, char *take_former)
         (void)snprintf(
             app->done + len,
             sizeof app->done - (size_t)len,
-            "\nThe database that had this name is kept as %s, and takes room on each member.\n"
-            "To drop it: app restore %s --finish%s",
+            "\nThe previous database is kept as %s, and uses disk space on every member.\n"
+            "To drop it, run `app restore %s --finish` with hactl or deploy/hawser.%s",
             take_former,
             app->name,
             app->change.context->options.upgrade.is_undo
                 ? ""
-                : ". To put it back: that command with --undo for --finish");
+                : "\nTo switch back to it, run that command with --undo instead of --finish.");
     }
     free(take_former);
 }

@@ -15,7 +15,9 @@
 #define NOBODY 65534
 #define TOO_NEW "unsupported version" /* pg_restore's words */
 #define BY_HAND ", and give the result to this command, as a file or with - through a pipe"
-#define UTF16 "is in UTF-16, as PowerShell's > saves it; write it anew with pg_dump --file"
+#define UTF16                                                                                      \
+    "is encoded in UTF-16, which happens with the > operator of PowerShell. Create it again with " \
+    "pg_dump --file"
 
 static const struct form {
     const char *magic;
@@ -28,7 +30,8 @@ static const struct form {
     {"toc.dat", {"pg_restore", "--file=-", "--format=tar"}, NULL},
     {"\xef\xbb\xbf", {"tail", "-c", "+4"}, NULL},
     {"--\r\n", {"sed", "s/\r$//"}, NULL}, /* of Windows, or of docker exec -t */
-    {"--\r-", {NULL}, "has lines that end with CR alone; allowed: as pg_dump has written it"},
+    {"--\r-", {NULL}, "has lines that end with only a carriage return (CR)."
+                      " Use the unmodified output of pg_dump"},
     {"\xff\xfe", {NULL}, UTF16},
     {"\xfe\xff", {NULL}, UTF16},
     {"PK\x03\x04", {NULL}, "is a ZIP file; unpack it with unzip" BY_HAND},
@@ -138,13 +141,14 @@ unpack_end(struct unpack *u, struct err *err)
 
         line[strcspn(line, "\n")] = '\0';
         text_make_printable(line);
-        (void)err_set(err,
-                      HA_EINVAL,
-                      "the dump is %s (%s)",
-                      strstr(line, TOO_NEW) != NULL
-                          ? "of a newer major's pg_dump; try its --format=plain"
-                          : "cut short or damaged, as docker exec -t also leaves a binary one",
-                      line);
+        (void)err_set(
+            err,
+            HA_EINVAL,
+            "the dump is %s (%s)",
+            strstr(line, TOO_NEW) != NULL
+                ? "from a newer version of pg_dump. Create it again with pg_dump --format=plain"
+                : "truncated or damaged, which can happen if it was created with docker exec -t",
+            line);
     }
     (void)close(u->complaints);
 }

@@ -12,7 +12,7 @@
 static const char KEEPALIVES_SQL[] =
     "SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 4";
 static const char LOCK_SQL[] =
-    "SELECT format('another hactl app works on %s', $1::text)"
+    "SELECT format('another hactl app command is already working on %s', $1::text)"
     " WHERE NOT pg_try_advisory_lock(hashtext('hactl app'), hashtext($1))";
 
 typedef void action_fn(struct app *app);
@@ -51,12 +51,14 @@ begin(struct app *app, const json_t *picture, action_fn action)
     if (*name == '\0' || strlen(name) >= SQL_NAME_MAX || text_has_control(name) ||
         (action != app_psql && strchr(name, '=') == NULL &&
          names_contain("postgres template0 template1 hawser_loading_*", name))) {
-        (void)err_set(
-            &app->err,
-            HA_EINVAL,
-            "allowed: the database of an application, and none that the cluster itself needs");
+        (void)err_set(&app->err,
+                      HA_EINVAL,
+                      "specify the name of an application's database. This command does not work "
+                      "on system databases such as postgres");
     } else if (app->primary.member == NULL) {
-        (void)err_set(&app->err, HA_EINVAL, "no primary takes writes; hactl status says why");
+        (void)err_set(&app->err,
+                      HA_EINVAL,
+                      "there is no primary that accepts writes. To see why, run: hactl status");
     }
     if (action != app_psql) {
         app->control = sql_open(&app->primary, "postgres");
@@ -77,12 +79,12 @@ report(struct app *app)
     }
     app->change.has_ended = true;
     change_note(&app->change,
-                "%.300s. %s",
+                "%s. %s",
                 app->err.text,
                 code == HA_EINVAL ? "Nothing was changed"
                 : code == HA_EUNKNOWN
-                    ? "The command can be repeated"
-                    : "The live database is as it was, and the command can be repeated");
+                    ? "You can run the command again"
+                    : "The live database is unchanged, and you can run the command again");
     return change_report(&app->change,
                          code == HA_OK       ? EXIT_YES
                          : code == HA_EINVAL ? EXIT_REFUSED

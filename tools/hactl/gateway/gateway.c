@@ -75,13 +75,15 @@ render_gateways(const json_t *picture, const json_t *gateways, FILE *to)
         const char *why = picture_word(g, "why");
 
         (void)fprintf(to, "%s: ", picture_word(g, "address"));
-        plain_printf(picture, to, "%s\n", why[0] == 0 ? "not asked yet" : why);
+        plain_printf(picture, to, "%s\n", why[0] == 0 ? "not checked yet" : why);
         if (picture_bool(g, "is_one_server")) {
-            (void)fputs("  One server is attached, so that no other can disturb a session.\n", to);
+            (void)fputs("  Only one server is attached, so a failure of another server cannot "
+                        "interrupt client connections.\n",
+                        to);
         }
         if (picture_int(g, "read_port") > 0) {
             (void)fprintf(to,
-                          "  Port %s spreads sessions over the standbys.\n",
+                          "  Port %s distributes read-only connections across the standbys.\n",
                           picture_number(g, "read_port"));
         }
     }
@@ -150,10 +152,12 @@ render_poolers(const struct context *c, const json_t *poolers)
 
         is_well = is_well && strcmp(picture_text(p, "state"), "silent") != 0;
         if (!c->options.is_json) {
-            (void)fprintf(c->out,
-                          "%s holds its clients through planned work: %s\n",
-                          picture_word(p, "name"),
-                          picture_word(p, "state"));
+            (void)fprintf(
+                c->out,
+                "%s, which pauses client connections during a switchover or restart: %s\n",
+                picture_word(p, "name"),
+                strcmp(picture_text(p, "state"), "silent") == 0 ? "does not respond"
+                                                                : picture_word(p, "state"));
         }
     }
     return is_well;
@@ -185,10 +189,10 @@ forget_vanished(struct context *c)
 {
     struct change ch;
     json_t *reply = NULL;
-    char done[80];
+    char done[128];
 
     if (strcmp(c->options.words[0], "forget") != 0) {
-        (void)fputs("hactl: gateway: allowed: forget, or no argument\n", c->err);
+        (void)fputs("hactl: usage: hactl gateway [forget]\n", c->err);
         return EXIT_USAGE;
     }
     enum exit_status status = change_init(&ch, c);
@@ -199,8 +203,10 @@ forget_vanished(struct context *c)
     json_t *body = json_pack("{s:b}", "forget_gateways", true);
 
     status = change_ask(&ch, "/hawser/findings", body, &reply);
-    (void)snprintf(
-        done, sizeof done, "gateways no longer expected: %s", picture_number(reply, "forgotten"));
+    (void)snprintf(done,
+                   sizeof done,
+                   "number of missing gateways that Hawser no longer expects: %s",
+                   picture_number(reply, "forgotten"));
     json_decref(body);
     json_decref(reply);
     return change_report(&ch, status, done);
@@ -238,9 +244,13 @@ verb_gateway(struct context *c)
     is_well = render_expected(c, expected) && is_well;
     if (json_array_size(gateways) + json_array_size(poolers) + json_array_size(expected) == 0) {
         is_well = false;
-        (void)fprintf(c->err, "hactl: the agents know no gateway (PGPOOL_HOSTS)\n");
+        (void)fprintf(
+            c->err,
+            "hactl: the agents know of no gateway. If you use Pgpool-II, check PGPOOL_HOSTS\n");
     } else if (!is_asked) {
-        (void)fprintf(c->err, "hactl: there is no Raft leader, so no agent watches the gateways\n");
+        (void)fprintf(c->err,
+                      "hactl: the agents have not elected a coordinator (Raft leader), so none of "
+                      "them is monitoring the gateways. To see why, run: hactl status\n");
     }
     status = is_well && is_asked && are_all_right(gateways) ? EXIT_YES : EXIT_NO;
     answers_free(&answers);

@@ -184,21 +184,25 @@ static const struct format {
     {"psycopg", write_libpq, NULL},
     {"asyncpg",
      write_asyncpg,
-     "asyncpg takes no time limit from a URI; pass command_timeout to connect()"},
+     "asyncpg cannot read a timeout from a URI, so pass command_timeout to connect()"},
     {"jdbc",
      write_jdbc,
-     "JDBC takes its keepalive times from the system; shorten them, or add socketTimeout"},
+     "JDBC uses the operating system's TCP keepalive times, so shorten those, or add "
+     "socketTimeout"},
     {"npgsql", write_npgsql, NULL},
     {"node",
      write_node,
-     "pg takes no keepalives from a URI; pass keepAlive and connectionTimeoutMillis to it"},
+     "pg cannot read keepalive settings from a URI, so pass it the options keepAlive and "
+     "connectionTimeoutMillis"},
 };
 
 static const struct format *
 find_format(const char *name)
 {
     static const struct format COMMON = {
-        NULL, write_common, "this URI has no keepalives; --format gives a driver its own"};
+        NULL,
+        write_common,
+        "the URI has no TCP keepalive settings. To add them, specify your driver with --format"};
 
     if (name == NULL) {
         return &COMMON;
@@ -298,18 +302,21 @@ check_gateway(const struct uri_options *o, bool is_read_only, struct err *err)
 {
     if (o->gateway != NULL && !is_read_only && !is_host_list(o->gateway)) {
         return err_set(
-            err, HA_EINVAL, "--gateway %s: allowed: HOST:PORT, such as pgbouncer:6432", o->gateway);
+            err, HA_EINVAL, "--gateway %s: expected HOST:PORT, such as pgbouncer:6432", o->gateway);
     }
     if (o->gateway != NULL && is_read_only && !is_list_without_ports(o->gateway)) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "--read-only adds Pgpool-II's read port, so give --gateway only a host, "
-                       "such as pgpool; for PgBouncer, leave it out and give the port 6433");
+        return err_set(
+            err,
+            HA_EINVAL,
+            "with --read-only, give --gateway only a host name, such as pgpool, because hactl adds "
+            "Pgpool-II's read port. For PgBouncer, omit --read-only and use the port 6433");
     }
     if (o->format != NULL && strcmp(o->format, "node") == 0 &&
         (o->gateway == NULL || strchr(o->gateway, ',') != NULL)) {
-        return err_set(
-            err, HA_EINVAL, "--format node: pg knows only one host; give one --gateway HOST:PORT");
+        return err_set(err,
+                       HA_EINVAL,
+                       "--format node: the pg driver accepts only one host, so specify exactly one "
+                       "with --gateway HOST:PORT");
     }
     return HA_OK;
 }
@@ -320,18 +327,18 @@ uri_check(const struct uri_options *o, bool is_read_only, struct err *err)
     if (find_format(o->format) == NULL) {
         return err_set(err,
                        HA_EINVAL,
-                       "--format %s: allowed: libpq, psycopg, asyncpg, jdbc, npgsql, node",
+                       "--format %s: expected libpq, psycopg, asyncpg, jdbc, npgsql or node",
                        o->format);
     }
     if (o->sslmode != NULL && find_ssl_mode(o->sslmode) == NULL) {
         return err_set(err,
                        HA_EINVAL,
-                       "--sslmode %s: allowed: disable, prefer, require, verify-ca, verify-full",
+                       "--sslmode %s: expected disable, prefer, require, verify-ca or verify-full",
                        o->sslmode);
     }
     if (o->libpq != NULL && (strlen(o->libpq) != 2 || strspn(o->libpq, DIGITS) != 2)) {
         return err_set(
-            err, HA_EINVAL, "--libpq %s: allowed: a major version, such as 16", o->libpq);
+            err, HA_EINVAL, "--libpq %s: expected a major version, such as 16", o->libpq);
     }
     return check_gateway(o, is_read_only, err);
 }

@@ -86,13 +86,15 @@ find_login(struct checker *k, const struct source_server *v, const struct err *p
 {
     static const char *const ADVICE[][2] = {
         {"does not support SSL", "turn ssl on there, or set HA_SOURCE_SSLMODE=disable"},
-        {"pg_hba.conf", "add the lines that hactl import sql prints to its pg_hba.conf; reload"},
-        {"password authentication", "give the role the password: hactl import sql"},
-        {"channel binding", "its pg_hba.conf must ask this role for scram-sha-256"},
+        {"pg_hba.conf",
+         "add the lines that `hactl import sql` prints to its pg_hba.conf, and reload it"},
+        {"password authentication", "set the role's password there, as `hactl import sql` shows"},
+        {"channel binding", "its pg_hba.conf must use the method scram-sha-256 for this role"},
         {"walsender", "give the role the attribute REPLICATION"},
         {"WAL sender", "give the role the attribute REPLICATION"},
         {"max_wal_senders", "raise max_wal_senders, and restart it"},
-        {"database \"postgres\"", "the role needs a database postgres that it may connect to"},
+        {"database \"postgres\"",
+         "it needs a database named postgres that the role is allowed to connect to"},
     };
     const char *advice = "start it, or correct STANDBY_OF, HA_SOURCE_PORT or its listen_addresses";
     const char *said = problem->text;
@@ -138,8 +140,8 @@ check_replication(struct checker *k, const struct source_server *v)
     } else if (!query_used_password(conn)) {
         find(k,
              "change",
-             "%s asks %s for no password: put the lines of hactl import sql first in its "
-             "pg_hba.conf",
+             "%s lets the role %s log in without a password. Put the lines that `hactl import sql` "
+             "prints at the top of its pg_hba.conf",
              v->address,
              k->source->role);
     }
@@ -154,23 +156,28 @@ check_major(struct checker *k, const struct source_server *v)
     if (v->major < MAJOR_MIN || v->major > MAJOR_MAX) {
         find(k,
              "dump",
-             "%s runs PostgreSQL %u, and Hawser runs %d to %d",
+             "%s runs PostgreSQL %u, but Hawser supports only versions %d to %d",
              v->address,
              v->major,
              MAJOR_MIN,
              MAJOR_MAX);
     } else if (k->major == 0) {
-        find(k, "change", "no database member tells its version of PostgreSQL: see hactl status");
+        find(k,
+             "change",
+             "no database member of this cluster reports its PostgreSQL version. To see why, run: "
+             "hactl status");
     } else if (v->major != k->major) {
         find(k,
              v->major > k->major ? "dump" : "change",
-             "%s runs PostgreSQL %u and this cluster %u, which cannot follow it: deploy with %u "
-             "(its image, or its packages and HA_PG_MAJOR)%s",
+             "%s runs PostgreSQL %u, so this cluster, which runs version %u, cannot replicate from "
+             "it. Deploy this cluster with version %u (its image, or its packages and "
+             "HA_PG_MAJOR)%s",
              v->address,
              v->major,
              k->major,
              v->major,
-             v->major > k->major ? ", or dump" : ", and run hactl upgrade after the import");
+             v->major > k->major ? ", or move the data with a dump"
+                                 : ", and run hactl upgrade after the import");
     }
 }
 
@@ -183,7 +190,8 @@ check_identity(struct checker *k, const struct source_server *v, const struct so
     if (strcmp(v->sysid, has_own ? own : head->sysid) != 0) {
         find(k,
              "change",
-             "%s has the system identifier %s, but %s has %s: correct STANDBY_OF%s",
+             "%s has the system identifier %s, but %s has %s, so they are not copies of the same "
+             "database. Correct STANDBY_OF%s",
              v->address,
              v->sysid,
              has_own ? "this cluster" : head->address,
@@ -205,11 +213,15 @@ take_platform(struct checker *k, const json_t *row)
     if (strstr(platform, "linux-gnu") == NULL) {
         find(k,
              "dump",
-             "the source (%s) has another C library than glibc, which sorts text differently: its "
-             "indexes would be wrong here",
+             "the source (%s) does not use the C library glibc, so it sorts text differently, and "
+             "its indexes would be invalid in this cluster",
              platform);
     } else if (strncmp(platform, machine, strlen(machine)) != 0) {
-        find(k, "dump", "the source (%s) has another processor than %s", platform, machine);
+        find(k,
+             "dump",
+             "the source (%s) has a different processor architecture than this machine (%s)",
+             platform,
+             machine);
     }
 }
 
@@ -232,8 +244,8 @@ take_glibc(struct checker *k, const json_t *row)
         k->out->needs_reindex = true;
         find(k,
              "note",
-             "text was sorted by glibc %s, and here is %s: run hactl reindex after the cut-over, "
-             "before clients write",
+             "the source sorts text with glibc %s, but this cluster has glibc %s. Run `hactl "
+             "reindex` after the cutover, before applications write",
              source_text(row, 0),
              gnu_get_libc_version());
     }
@@ -262,7 +274,7 @@ take_path(struct checker *k, const json_t *row)
     if (access(source_text(row, 1), F_OK) != 0) {
         find(k,
              "change",
-             "%s needs %s: put that on every member",
+             "the setting %s refers to %s. Copy that path to every member",
              source_text(row, 0),
              source_text(row, 1));
     }
@@ -274,8 +286,8 @@ take_unlogged(struct checker *k, const json_t *row)
     k->out->n_unlogged++;
     find(k,
          "note",
-         "the unlogged table %s will be empty, at the source too; to keep its rows: ALTER TABLE "
-         "... SET LOGGED",
+         "the unlogged table %s will be empty after the cutover, also on the source. To keep its "
+         "rows, first run: ALTER TABLE ... SET LOGGED",
          source_text(row, 0));
 }
 
@@ -352,8 +364,8 @@ check_head(struct checker *k, const struct source_server *head)
     if (head->has_patroni) {
         find(k,
              "note",
-             "Patroni runs there: it must be told to keep the slot other_site, and be stopped "
-             "before the cut-over");
+             "the source is managed by Patroni. Configure Patroni to keep the replication slot "
+             "other_site, and stop Patroni before the cutover");
     }
 }
 
@@ -402,7 +414,10 @@ check_run(struct source *source, const json_t *picture, struct check *out)
     if (head != NULL) {
         check_head(&k, head);
     } else {
-        find(&k, "note", "nothing else was checked; --user names a role that can log in already");
+        find(&k,
+             "note",
+             "the other checks were skipped, because hactl could not log in. To run them, specify "
+             "a role that can already log in with --user");
     }
 }
 
@@ -422,15 +437,17 @@ check_print(const struct check *check, const struct source *source, FILE *to)
         }
     }
     if (check->needs_dump && head != NULL) {
-        (void)fprintf(to,
-                      "These data cannot be followed physically. Move them by a dump:\n"
-                      "  1. Deploy this cluster again, with empty volumes and without STANDBY_OF.\n"
-                      "  2. Stop all clients that write to the source.\n"
-                      "  3. pg_dumpall -h %s -p %s -U SUPERUSER -f all.sql\n"
-                      "  4. Remove the line ALTER ROLE SUPERUSER from it, which sets a password.\n"
-                      "  5. psql \"$(hactl dsn) dbname=postgres\" -U SUPERUSER -f all.sql\n"
-                      "  6. Read its errors: only roles and databases that exist are harmless.\n",
-                      head->address,
-                      source->port);
+        (void)fprintf(
+            to,
+            "This database cannot be imported through replication. Move it with a dump instead:\n"
+            "  1. Deploy this cluster again, with empty volumes and without STANDBY_OF.\n"
+            "  2. Stop all clients that write to the source.\n"
+            "  3. Run: pg_dumpall -h %s -p %s -U SUPERUSER -f all.sql\n"
+            "  4. Remove the line ALTER ROLE SUPERUSER from all.sql, because it sets a password.\n"
+            "  5. Run: psql \"$(hactl dsn) dbname=postgres\" -U SUPERUSER -f all.sql\n"
+            "  6. Read the errors. Only those about roles or databases that already exist are "
+            "harmless.\n",
+            head->address,
+            source->port);
     }
 }

@@ -30,19 +30,21 @@
 
 #define CHECK_SETTINGS                                                                             \
     CHECK_WITH_SETTINGS                                                                            \
-    "SELECT 'change', format('the settings are hidden: GRANT pg_read_all_settings TO %I',"         \
+    "SELECT 'change', format('cannot read the settings. Run: GRANT pg_read_all_settings TO %I',"   \
     "  current_user) WHERE NOT EXISTS (TABLE d)"                                                   \
     " UNION ALL SELECT 'change', 'set wal_level = replica, and restart the source'"                \
     "  FROM s WHERE name = 'wal_level' AND setting = 'minimal'"                                    \
-    " UNION ALL SELECT 'change', 'set hot_standby = on: the cut-over asks the source as a standby'"\
+    " UNION ALL SELECT 'change', 'set hot_standby = on, because the cutover must query the"        \
+    " source after you have restarted it as a standby'"                                            \
     "  FROM s WHERE name = 'hot_standby' AND setting = 'off'"                                      \
-    " UNION ALL SELECT 'change', format('run ALTER SYSTEM SET %s = %L, and %s: as a standby the"   \
-    " source would act on its value', name, '', CASE name WHEN 'primary_conninfo' THEN 'reload'"   \
+    " UNION ALL SELECT 'change', format('run ALTER SYSTEM SET %s = %L, and %s the source,"         \
+    " which would otherwise use that value when it becomes a standby', name, '',"                  \
+    " CASE name WHEN 'primary_conninfo' THEN 'reload'"                                             \
     "  ELSE 'restart' END) FROM s WHERE setting <> '' AND NOT pg_is_in_recovery()"                 \
     "  AND name ~ '^(primary_conninfo|promote_trigger_file"                                        \
     "|recovery_target(|_lsn|_name|_time|_xid))$'"                                                  \
-    " UNION ALL SELECT DISTINCT 'change', format('%s is included from the data directory, and is"  \
-    " not copied with it: move it there', sourcefile) FROM s, d"                                   \
+    " UNION ALL SELECT DISTINCT 'change', format('the included file %s is outside the data"        \
+    " directory, so it is not copied. Move it into the data directory', sourcefile) FROM s, d"     \
     "  WHERE sourcefile IS NOT NULL AND NOT is_copied AND EXISTS (SELECT FROM s"                   \
     "   WHERE name = 'config_file' AND starts_with(setting, dir))"                                 \
     " UNION ALL SELECT 'note', 'these settings are outside the data directory, and are not"        \
@@ -54,22 +56,24 @@
     "|unix_socket_.*|wal_log_hints|primary_.*|synchronous_standby_names|password_encryption"       \
     "|stats_temp_directory|log_line_prefix)$' HAVING count(*) > 0"                                 \
     " UNION ALL SELECT 'note', 'the access rules are not copied, and by default every role logs"   \
-    " in here from everywhere: see hactl hba load, and end with a rule that rejects all others'"   \
-    " UNION ALL SELECT 'note', 'commits at the source wait for standbys, and here only HA_SYNC"    \
-    " decides that' FROM s WHERE name = 'synchronous_standby_names' AND setting <> ''"             \
-    " UNION ALL SELECT 'note', 'archive_command is copied, and runs here after the cut-over'"      \
+    " in to this cluster from any address. Load your rules with hactl hba load, and end them"      \
+    " with a rule that rejects all other clients'"                                                 \
+    " UNION ALL SELECT 'note', 'the source uses synchronous replication. In this cluster, only"    \
+    " HA_SYNC turns that on'"                                                                      \
+    " FROM s WHERE name = 'synchronous_standby_names' AND setting <> ''"                           \
+    " UNION ALL SELECT 'note', 'archive_command is copied, and runs here after the cutover'"       \
     "  FROM s WHERE name = 'archive_command' AND is_copied AND setting !~ '^([(]disabled[)])?$'"   \
-    " UNION ALL SELECT 'note', 'passwords are stored as md5, and Hawser asks for SCRAM: set those" \
-    " again that hactl import sql lists' FROM s"                                                   \
+    " UNION ALL SELECT 'note', 'passwords are stored as md5, but Hawser requires SCRAM. Set new"   \
+    " passwords for the roles that the SQL of hactl import sql lists' FROM s"                      \
     "  WHERE name = 'password_encryption' AND setting = 'md5'"                                     \
     " UNION ALL SELECT 'note', 'the slot other_site keeps WAL at the source without a limit while" \
-    " this cluster is down: set max_slot_wal_keep_size there'"                                     \
+    " this cluster is down, which can fill its disk. Set max_slot_wal_keep_size there'"            \
     "  FROM s WHERE name = 'max_slot_wal_keep_size' AND setting = '-1'"                            \
     " UNION ALL SELECT 'note', format('the logical slot %s is not copied: let its consumer catch"  \
-    " up before the cut-over, and create it here afterwards', slot_name)"                          \
+    " up before the cutover, and create it here afterwards', slot_name)"                           \
     "  FROM pg_replication_slots WHERE slot_type = 'logical'"                                      \
     " UNION ALL SELECT 'note', 'these slots are copied, and keep WAL here until you drop them"     \
-    " after the cut-over: ' || string_agg(slot_name, ', ') FROM pg_replication_slots"              \
+    " after the cutover: ' || string_agg(slot_name, ', ') FROM pg_replication_slots"               \
     "  WHERE slot_type = 'physical' AND NOT temporary HAVING count(*) > 0"                         \
     " UNION ALL SELECT 'note', format('the tablespace %I needs the directory %s on every member'," \
     "  spcname, pg_tablespace_location(oid)) FROM pg_tablespace"                                   \
@@ -114,7 +118,7 @@
 
 #define CHECK_ICU                                                                                  \
     "SELECT 'note', 'ICU collations are in use: if hactl status asks for hactl reindex, run it"    \
-    " after the cut-over, before clients write' WHERE EXISTS (SELECT FROM pg_collation c"          \
+    " after the cutover, before clients write' WHERE EXISTS (SELECT FROM pg_collation c"           \
     " WHERE collprovider = 'i' AND" CHECK_IS_USED ") OR EXISTS (SELECT FROM pg_database d"         \
     " WHERE to_jsonb(d) ->> 'datlocprovider' = 'i')"
 

@@ -28,16 +28,21 @@ is_still(struct cutover *o, const struct source_server *v)
 
     if (!v->has_answered) {
         change_note(ch,
-                    "%s does not answer, so it may be taking writes unseen: start it as a standby, "
-                    "with standby.signal in its data directory (%.200s)",
+                    "%s does not respond, so it might still be accepting writes. Start it as a "
+                    "standby, with the file standby.signal in its data directory (%.200s)",
                     v->address,
                     v->problem.text);
     } else if (strcmp(v->sysid, o->sysid) != 0) {
-        change_note(ch, "%s has another system identifier than this cluster", v->address);
+        change_note(ch,
+                    "%s has a different system identifier than this cluster, so it is not a copy "
+                    "of the same database",
+                    v->address);
     } else if (v->is_primary) {
-        change_note(ch, "%s still takes writes: " HOW, v->address);
+        change_note(ch, "%s still accepts writes. To make it read-only, " HOW, v->address);
     } else if (v->has_patroni) {
-        change_note(ch, "Patroni runs at %s again, and may promote it: stop Patroni", v->address);
+        change_note(ch,
+                    "Patroni is running on %s again, and might promote that server. Stop Patroni",
+                    v->address);
     } else {
         return true;
     }
@@ -58,9 +63,9 @@ prove(struct cutover *o)
 
     if (head->has_upstream || !head->has_shut_down) {
         change_note(&o->change,
-                    "%s has the most WAL, but is no primary that was shut down cleanly. If it was "
-                    "the primary, promote it and restart it as a standby once more; else add the "
-                    "primary to STANDBY_OF",
+                    "%s has the newest data, but it is not a primary that was shut down cleanly. "
+                    "If it was the primary, promote it, and then restart it as a standby again. "
+                    "Otherwise add the real primary to STANDBY_OF",
                     head->address);
         return NULL;
     }
@@ -88,7 +93,9 @@ judge(struct cutover *o, const json_t *picture)
     const json_t *leader = picture_member(picture, picture_text(picture, "site.standby_leader"));
 
     if (strcmp(picture_text(picture, "site.role"), "standby") != 0) {
-        change_note(ch, "this cluster follows no other one");
+        change_note(ch,
+                    "there is nothing to cut over, because this cluster is not replicating from "
+                    "another one");
         return EXIT_REFUSED;
     }
     check_run(o->source, picture, &o->check);
@@ -101,8 +108,8 @@ judge(struct cutover *o, const json_t *picture)
         }
         if (v->has_patroni) {
             change_note(ch,
-                        "Patroni runs at %s, and would promote a server again: run patronictl "
-                        "pause --wait, and stop Patroni on all its nodes",
+                        "Patroni is running on %s, and would promote a server again. Run "
+                        "`patronictl pause --wait`, and then stop Patroni on all of its machines",
                         v->address);
             return EXIT_REFUSED;
         }
@@ -113,7 +120,9 @@ judge(struct cutover *o, const json_t *picture)
         return EXIT_REFUSED;
     }
     if (source_head(o->source)->is_primary && !picture_bool(leader, "is_streaming")) {
-        change_note(ch, "this cluster does not stream from the source: see hactl import status");
+        change_note(ch,
+                    "this cluster is not replicating from the source. To see why, run: hactl "
+                    "import status");
         return EXIT_REFUSED;
     }
     return EXIT_YES;
@@ -177,15 +186,16 @@ static enum exit_status
 confirm(struct cutover *o, char done[SITE_DONE_MAX])
 {
     struct change *ch = &o->change;
-    char why[sizeof ch->text] = "its WAL has grown";
+    char why[sizeof ch->text] = "it has written more WAL";
     char evidence[300];
 
     (void)snprintf(evidence,
                    sizeof evidence,
-                   "%s: %.60s is read-only, its WAL ends with its shutdown at %u:%s, and all of it "
-                   "was replayed here%s",
-                   o->check.n_unlogged == 0 ? "nothing is lost"
-                                            : "unlogged tables are empty, and nothing else is lost",
+                   "%s: the source %.60s is read-only, and this cluster has applied all of its "
+                   "changes up to its shutdown at %u:%s%s",
+                   o->check.n_unlogged == 0
+                       ? "no data was lost"
+                       : "unlogged tables are empty, but no other data was lost",
                    o->end.address,
                    o->end.timeline,
                    o->end.lsn_text,
@@ -203,8 +213,8 @@ confirm(struct cutover *o, char done[SITE_DONE_MAX])
         memcpy(why, ch->text, sizeof why);
     }
     change_note(ch,
-                "this cluster takes writes now, and has all WAL up to %s. But the source has "
-                "changed since, and may have more: %.230s",
+                "this cluster now accepts writes, and has all WAL up to %s. However, the source "
+                "has changed since then, and might have newer commits: %.230s",
                 o->end.lsn_text,
                 why);
     return EXIT_NO;
@@ -228,7 +238,7 @@ cutover_run(struct context *c, struct source *source)
     json_decref(o.check.findings);
     if (status == EXIT_YES && source_head(source)->is_primary) {
         (void)fprintf(c->err,
-                      "hactl: ready; waiting for %s to become read-only: " HOW "\n",
+                      "hactl: all checks passed. Waiting for you to make %s read-only: " HOW "\n",
                       source_head(source)->address);
         (void)fflush(c->err);
     }

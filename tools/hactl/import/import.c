@@ -68,8 +68,9 @@ print_check(struct context *c, struct source *source, const json_t *picture)
     } else {
         check_print(&check, source, c->out);
         if (!check.needs_dump) {
-            (void)fputs(check.n_obstacles == 0 ? "The source can be imported.\n"
-                                               : "Make these changes, and check again.\n",
+            (void)fputs(check.n_obstacles == 0
+                            ? "The source can be imported.\n"
+                            : "Make the changes listed above, and then run this check again.\n",
                         c->out);
         }
     }
@@ -103,7 +104,7 @@ print_status_text(const json_t *status, FILE *to)
         (void)fprintf(to,
                       "Source %s: %s; %s%s\n",
                       picture_text(v, "address"),
-                      picture_text(v, "state"),
+                      !has_lsn ? "unreachable" : picture_text(v, "state"),
                       has_lsn ? "its WAL ends at " : "",
                       picture_text(v, has_lsn ? "lsn" : "problem"));
     }
@@ -130,13 +131,15 @@ print_status(struct context *c, struct source *source, const json_t *picture)
     for (size_t i = 0; i < source->n; i++) {
         (void)json_array_append_new(servers, server_json(&source->servers[i]));
     }
-    json_t *status = json_pack("{s:o, s:s}",
-                               "source",
-                               servers,
-                               "cluster",
-                               !is_following    ? "follows no other one"
-                               : leader == NULL ? "has no standby leader; see hactl status"
-                                                : picture_text(leader, "why"));
+    json_t *status = json_pack(
+        "{s:o, s:s}",
+        "source",
+        servers,
+        "cluster",
+        !is_following ? "is not replicating from another cluster"
+        : leader == NULL
+            ? "has no member that replicates from the source; to see why, run hactl status"
+            : picture_text(leader, "why"));
 
     if (has_lag) {
         (void)json_object_set_new(

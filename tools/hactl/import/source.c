@@ -50,15 +50,19 @@ read_addresses(struct source *out, struct err *err)
         if (out->n == SOURCE_SERVERS_MAX ||
             !address_normalise(word, out->servers[out->n++].address)) {
             return err_set(
-                err, HA_EINVAL, "STANDBY_OF: %s; allowed: the IP addresses of the source", word);
+                err,
+                HA_EINVAL,
+                "STANDBY_OF: %s is not valid. List the IP addresses of the servers to import from",
+                word);
         }
         list += len;
     }
-    return out->n > 0 ? HA_OK
-                      : err_set(err,
-                                HA_EINVAL,
-                                "STANDBY_OF is not set: run this on a database member of a new "
-                                "cluster that has the source's addresses in it");
+    return out->n > 0
+               ? HA_OK
+               : err_set(err,
+                         HA_EINVAL,
+                         "STANDBY_OF is not set. Run this command on a database member of a new "
+                         "cluster that was deployed with the source's IP addresses in STANDBY_OF");
 }
 
 static int
@@ -78,7 +82,8 @@ check_texts(const struct source *s, struct err *err)
     }
     /* The agent refuses these too. So the name is safe in quotes, in SQL and in pg_hba.conf. */
     if (strpbrk(s->role, "\"\r\n") != NULL) {
-        return err_set(err, HA_EINVAL, "REPLICATION_USER: a character of the name is not allowed");
+        return err_set(
+            err, HA_EINVAL, "REPLICATION_USER must not contain double quotes or line breaks");
     }
     return HA_OK;
 }
@@ -102,8 +107,8 @@ source_open(struct context *c, struct source *out, struct err *err)
     if (out->secrets.of[SECRET_REPLICATION].n == 0) {
         return err_set(err,
                        HA_EINVAL,
-                       "the replication role's password is not known: run this as root on a "
-                       "database member");
+                       "hactl cannot read the replication role's password. Run this command as "
+                       "root on a database member");
     }
     if (c->options.query.asks_password && c->password == NULL) {
         c->password = getpass("Password: ");

@@ -51,7 +51,7 @@ verb_reload(struct context *c)
         const enum exit_status status = node_report(&ch,
                                                     &members.at[i],
                                                     change_post(&ch, "/hawser/reload", NULL),
-                                                    "PostgreSQL has read its settings");
+                                                    "PostgreSQL has reloaded its settings");
 
         worst = status != EXIT_YES ? status : worst;
     }
@@ -142,12 +142,13 @@ reinit(struct change *ch, const struct selected *member)
     if (status == EXIT_YES && is_waiting) {
         status = wait_for_copy(ch, member, started);
     }
-    return node_report(ch,
-                       member,
-                       status,
-                       is_waiting
-                           ? "its data were replaced with a base backup, and it streams"
-                           : "its data are being replaced with a base backup (see hactl status)");
+    return node_report(
+        ch,
+        member,
+        status,
+        is_waiting
+            ? "its data was replaced with a new copy, and it is replicating"
+            : "its data is being replaced with a new copy (for the progress, run hactl status)");
 }
 
 enum exit_status
@@ -162,13 +163,14 @@ verb_reinit(struct context *c)
         return status;
     }
     if (members.is_whole) {
-        (void)fputs("hactl: usage: hactl reinit [CLUSTER] NODE...: name the standby\n", c->err);
+        (void)fputs("hactl: specify the standby to rebuild: hactl reinit [CLUSTER] NODE...\n",
+                    c->err);
         return EXIT_USAGE;
     }
     if (change_asks(c)) {
-        (void)fputs("Replication slots that exist only on that standby are lost.\n", c->err);
+        (void)fputs("Replication slots that exist only on that standby will be lost.\n", c->err);
     }
-    if (!change_confirm(&ch, "Replace the data of %s with a base backup?", members.names)) {
+    if (!change_confirm(&ch, "Replace the data of %s with a new copy?", members.names)) {
         return EXIT_NO;
     }
     for (size_t i = 0; i < members.n && status == EXIT_YES; i++) {

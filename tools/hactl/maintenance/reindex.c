@@ -104,7 +104,7 @@ repair(struct target *t, json_t *database)
     }
     if (rc != HA_OK) {
         (void)fprintf(c->err,
-                      "hactl: %s: %s; remove the cause, then repeat hactl reindex\n",
+                      "hactl: %s: %s. Fix the cause, and then run hactl reindex again\n",
                       first_text(name),
                       err.text);
     }
@@ -136,8 +136,7 @@ repair_all(struct context *c, const json_t *picture)
     }
     json_decref(list);
     if (is_done && t.n_statements == 0) {
-        (void)fputs("nothing to do: the primary has the collation versions that are recorded\n",
-                    c->out);
+        (void)fputs("nothing to do: no collation version has changed on the primary\n", c->out);
     }
     return is_done ? EXIT_YES : EXIT_NO;
 }

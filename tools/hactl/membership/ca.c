@@ -30,7 +30,10 @@ print_fingerprints(const struct trust_material *material, FILE *to)
         if (X509_digest(sk_X509_value(material->cas, i), EVP_sha256(), digest, &len) == 1 &&
             OPENSSL_buf2hexstr_ex(text, sizeof text, NULL, digest, len, ':') == 1) {
             (void)fprintf(
-                to, "hactl: this CA is not verified; compare its SHA-256 fingerprint: %s\n", text);
+                to,
+                "hactl: could not verify this CA certificate. Before you trust it, compare its "
+                "SHA-256 fingerprint with the output of hactl ca on a member: %s\n",
+                text);
         }
     }
 }

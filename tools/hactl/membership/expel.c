@@ -25,7 +25,8 @@ resolve(struct change *ch, const struct answers *answers, const char *who, char 
                 continue;
             }
             if (address[0] != 0 && strcmp(address, picture_text(m, "address")) != 0) {
-                change_note(ch, "several members are called %s: give the address", who);
+                change_note(
+                    ch, "several members are named %s. Specify the IP address instead", who);
                 return false;
             }
             (void)snprintf(address, 64, "%s", picture_text(m, "address"));
@@ -61,7 +62,8 @@ speak_to_others(struct change *ch, const struct answers *answers, const char *ad
         }
     }
     ch->context->agents = others;
-    change_note(ch, "ask the agent of another member than %s (--url)", address);
+    change_note(
+        ch, "this request must go to a member other than %s. Specify one with --url", address);
     return others.n > 0;
 }
 
@@ -103,12 +105,12 @@ verb_expel(struct context *context)
 {
     return say_of_node(context,
                        "/hawser/expel",
-                       "is expelled. It still knows the secrets: rotate all of them now. If it is "
-                       "the declared primary, declare another one");
+                       "is expelled. It still has the cluster's passwords and secrets, so rotate "
+                       "all of them now. If it is the declared primary, choose another primary");
 }
 
 enum exit_status
 verb_readmit(struct context *context)
 {
-    return say_of_node(context, "/hawser/readmit", "may join again");
+    return say_of_node(context, "/hawser/readmit", "is allowed to join the cluster again");
 }

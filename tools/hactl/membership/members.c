@@ -128,7 +128,10 @@ judge(struct change *ch, const json_t *best, struct wish *w, const char *leaver,
         resolve(best, leaver, w->goes);
         w->kind = declared_kind(best, w->goes);
         if (w->kind == N_KINDS) {
-            change_note(ch, "%s is not a member%s", leaver, picture_member_hint(best, leaver));
+            change_note(ch,
+                        "%s is not a member of the cluster%s",
+                        leaver,
+                        picture_member_hint(best, leaver));
             return false;
         }
     }
@@ -137,8 +140,10 @@ judge(struct change *ch, const json_t *best, struct wish *w, const char *leaver,
         const size_t kind = declared_kind(best, w->comes);
 
         if (w->comes[0] == 0 || kind == w->kind || (leaver != NULL && kind != N_KINDS)) {
-            change_note(
-                ch, w->comes[0] == 0 ? "%s is not an IP address" : "%s is listed already", comer);
+            change_note(ch,
+                        w->comes[0] == 0 ? "%s is not an IP address"
+                                         : "%s is already in the list of members",
+                        comer);
             return false;
         }
     }
@@ -167,8 +172,8 @@ is_needed(struct change *ch, const json_t *best, const char *address)
     }
     if (n_here <= n_left / 2) {
         change_note(ch,
-                    "%s is needed: only %zu of the %zu other voters answer; start or remove the "
-                    "silent ones first",
+                    "without %s, the cluster would have no majority, because only %zu of the %zu "
+                    "other voting members respond. First start or remove the members that are down",
                     address,
                     n_here,
                     n_left);
@@ -201,7 +206,9 @@ present_list(struct change *ch, const json_t *best)
         primary = picture_head(best);
     }
     if (primary[0] == 0) {
-        change_note(ch, "the declared primary has not joined: name another (hactl switchover)");
+        change_note(ch,
+                    "the machine that was chosen as the primary has not joined the cluster. First "
+                    "choose another primary with hactl switchover");
         return NULL;
     }
     json_t *list = new_list(primary);
@@ -228,7 +235,10 @@ changed_list(struct change *ch, const json_t *best, const struct wish *w)
 
     primary = strcmp(primary, loser) != 0 ? primary : head;
     if (loser[0] != 0 && (strcmp(head, loser) == 0 || primary[0] == 0)) {
-        change_note(ch, "%s is the primary: move that first (hactl switchover)", loser);
+        change_note(
+            ch,
+            "%s is the primary. First move the primary to another member with hactl switchover",
+            loser);
         return NULL;
     }
     if (!is_replacement(w) && is_needed(ch, best, loser)) {
@@ -275,8 +285,10 @@ tell_environment(const json_t *list, FILE *out)
     const char *primary = picture_text(list, "primary");
 
     (void)fprintf(out,
-                  "Put these lines into the environment of every member, a new one too. They "
-                  "need no restart:\nHA_JOIN=on\nPRIMARY_IP=%s\n",
+                  "Add these lines to the environment of every member, including new ones. No "
+                  "restart is needed:\n"
+                  "HA_JOIN=on\n"
+                  "PRIMARY_IP=%s\n",
                   primary);
     for (size_t kind = 0; kind < N_KINDS; kind++) {
         const json_t *addresses = json_object_get(list, KINDS[kind].key);
@@ -300,13 +312,14 @@ static enum exit_status
 post_wish(struct change *ch, const json_t *list, const struct wish *w)
 {
     const struct options *o = &ch->context->options;
-    char done[256];
+    char done[320];
 
     /* An agent would keep the request, and carry it out whenever a majority is back. */
     if (!members_wait_for_leader(ch)) {
         return change_fail(ch,
                            EXIT_UNREACHABLE,
-                           "the agents have no majority; nothing was sent, and nothing changes");
+                           "no majority of the members is reachable, so the request was not sent "
+                           "and nothing was changed");
     }
     enum exit_status status = change_post(ch, PATH, list);
 
@@ -314,27 +327,29 @@ post_wish(struct change *ch, const json_t *list, const struct wish *w)
         tell_environment(list, ch->context->out);
     }
     if (status == EXIT_YES && w->goes[0] != 0) {
-        (void)fprintf(ch->context->err,
-                      "%s keeps its data and the cluster's secrets. Unless you wipe its disk, "
-                      "rotate them once it has left: docs/guide/security.md#by-hand\n",
-                      w->goes);
+        (void)fprintf(
+            ch->context->err,
+            "%s still has a copy of your data and the cluster's secrets. After it has left, wipe "
+            "its disk or rotate the secrets. See docs/guide/security.md#by-hand\n",
+            w->goes);
     }
     if (status == EXIT_YES && o->is_waiting) {
         status = members_wait(ch, w->comes, w->kind == READER, w->goes);
     }
-    (void)snprintf(done,
-                   sizeof done,
-                   "%s%s%s%s%s",
-                   w->goes,
-                   w->goes[0] == 0 ? ""
-                   : o->is_waiting ? " is removed"
-                                   : " is no longer declared: keep it running until it has left",
-                   w->goes[0] != 0 && w->comes[0] != 0 ? "; " : "",
-                   w->comes,
-                   w->comes[0] == 0 ? ""
-                   : o->is_waiting  ? " has joined"
-                                    : " is declared, and joins when its agent runs");
-    return change_report(ch, status, done[0] != 0 ? done : "the members stay as they are");
+    (void)snprintf(
+        done,
+        sizeof done,
+        "%s%s%s%s%s",
+        w->goes,
+        w->goes[0] == 0 ? ""
+        : o->is_waiting ? " is removed"
+                        : " is being removed: keep it running until it has left the cluster",
+        w->goes[0] != 0 && w->comes[0] != 0 ? "; " : "",
+        w->comes,
+        w->comes[0] == 0 ? ""
+        : o->is_waiting  ? " has joined"
+                        : " was added to the list of members, and joins when its agent is running");
+    return change_report(ch, status, done[0] != 0 ? done : "the list of members stays as it is");
 }
 
 enum exit_status
@@ -347,8 +362,8 @@ members_change(struct context *c)
     const char *comer = NULL;
 
     if (!read_wish(&c->options, &w, &leaver, &comer)) {
-        (void)fputs("hactl: members: allowed: add ADDRESS [voter|reader|witness], remove NODE, "
-                    "replace NODE ADDRESS, cancel, move NODE=ADDRESS...\n",
+        (void)fputs("hactl: usage: hactl members [add ADDRESS [voter|reader|witness] | remove NODE "
+                    "| replace NODE ADDRESS | cancel | move NODE=ADDRESS...]\n",
                     c->err);
         return EXIT_USAGE;
     }
@@ -456,7 +471,8 @@ members_declare(struct context *c)
         ch.founder = c->options.words[0];
         status = post_list(&ch, list);
         if (status != EXIT_YES) {
-            (void)fprintf(c->err, "hactl: the members of HA_MEMBERS: %s\n", ch.text);
+            (void)fprintf(
+                c->err, "hactl: could not apply the list of members in HA_MEMBERS: %s\n", ch.text);
         }
     }
     json_decref(list);

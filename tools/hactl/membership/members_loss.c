@@ -15,7 +15,8 @@ say_kept(const json_t *picture, const char *address, FILE *to)
 
         if (picture_bool(d, "is_diverged") && strcmp(picture_text(d, "address"), address) == 0) {
             (void)fprintf(to,
-                          "Lost with %s: %s. Read them first: hactl diverged\n",
+                          "Without %s, you lose the commits that it saved after a failover: %s. To "
+                          "inspect them first, run: hactl diverged\n",
                           picture_text(d, "name"),
                           picture_text(d, "what"));
         }
@@ -107,23 +108,23 @@ say_loss_of_voter(const json_t *picture, const char *name, const struct outlook 
 {
     if (o->working.n_votes <= o->listed.n_votes / 2) {
         (void)fprintf(to,
-                      "Lost with %s: the majority, because only %zu of the %zu other voters "
-                      "answer.\n",
+                      "Without %s, the cluster has no majority, because only %zu of the %zu other "
+                      "voting members respond.\n",
                       name,
                       o->working.n_votes,
                       o->listed.n_votes);
     }
     if (o->working.n_databases < 2) {
         (void)fprintf(to,
-                      "Lost with %s: the failover%s, because no standby will be left.\n",
+                      "Without %s, no standby is left, so failover%s will not be possible.\n",
                       name,
                       strcmp(picture_text(picture, "declaration.sync"), "off") == 0
                           ? ""
-                          : " and synchronous commits");
+                          : " and synchronous replication");
     } else if (o->working.n_votes - 1 <= o->listed.n_votes / 2) {
         (void)fprintf(to,
-                      "Lost with %s: the failover, because without the primary no majority will "
-                      "be left.\n",
+                      "Without %s, failover will not be possible, because the loss of the primary "
+                      "would leave no majority.\n",
                       name);
     }
 }
@@ -148,7 +149,7 @@ members_say_loss(const json_t *picture, const json_t *list, FILE *to)
             say_kept(picture, picture_text(m, "address"), to);
             if (o.listed.n_copies < o.before.n_copies) {
                 (void)fprintf(to,
-                              "Lost with %s: a copy of the data; %zu will be left.\n",
+                              "Without %s, the number of copies of your data drops to %zu.\n",
                               name,
                               o.working.n_copies);
             }

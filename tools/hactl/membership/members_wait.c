@@ -43,8 +43,8 @@ members_wait_admitted(struct change *ch, const char *address)
         client_sleep_ms(LOOK_AGAIN_MS);
     } while (client_now_ms() < ch->until_ms);
     change_note(ch,
-                "%s is declared, and has not joined: start its agent, read its log, and end any "
-                "pause",
+                "%s is in the list of members, but has not joined. Start its agent and check its "
+                "log. If the cluster is paused, run: hactl resume",
                 address);
     return EXIT_NO;
 }
@@ -78,7 +78,7 @@ note_coming(struct change *ch, const json_t *picture, const char *address, bool 
         return true;
     }
     if (m == NULL || picture_bool(m, "is_reader") != as_reader) {
-        change_note(ch, "%s: it is declared, and has not joined", address);
+        change_note(ch, "%s: it is in the list of members, but has not joined yet", address);
         return true;
     }
     if (!as_reader || picture_is_unwatched(m) || picture_bool(m, "is_streaming") ||
@@ -95,7 +95,7 @@ note_coming(struct change *ch, const json_t *picture, const char *address, bool 
 static bool
 note_going(struct change *ch, const json_t *picture, const char *address)
 {
-    change_note(ch, "%s: it is still a member", address);
+    change_note(ch, "%s: it has not left the cluster yet", address);
     return note_step(ch, picture, address) || picture_member(picture, address) != NULL;
 }
 
@@ -103,10 +103,10 @@ static bool
 note_cluster(struct change *ch, const json_t *picture)
 {
     if (picture_text(picture, "raft.leader")[0] == 0) {
-        change_note(ch, "the agents have no leader");
+        change_note(ch, "the agents have not elected a coordinator (Raft leader)");
         return true;
     }
-    change_note(ch, "the synchronous standbys are changing");
+    change_note(ch, "Hawser is updating the list of synchronous standbys");
     return strcmp(picture_text(picture, "sync.commits"), "changing") == 0;
 }
 
@@ -144,6 +144,9 @@ members_wait(struct change *ch, const char *comes, bool as_reader, const char *g
     } while (polling_again(&polling));
     polling_end(&polling);
     memcpy(told, ch->text, sizeof told);
-    change_note(ch, "%s; the change goes on, unless you type: hactl members cancel", told);
+    change_note(
+        ch,
+        "%s. The change continues in the background. To cancel it, run: hactl members cancel",
+        told);
     return EXIT_NO;
 }

@@ -10,7 +10,7 @@
 #include "tools/hactl/membership/move_plan.h"
 
 #define LOOK_AGAIN_MS 200
-#define REPEAT "; repeat this command"
+#define REPEAT "; run this command again"
 
 struct mover {
     struct change change;
@@ -91,7 +91,8 @@ are_originals_gone(struct mover *m)
         are_gone = strcmp(picture_text(answers.at[i].json, "cluster_id"),
                           picture_text(m->plan.source->said, "cluster_id")) != 0;
         change_note(&m->change,
-                    "%s still answers for this cluster: stop that agent; nothing was changed",
+                    "an agent of this cluster still responds at the old address %s. Stop that "
+                    "agent first. Nothing was changed",
                     answers.at[i].url);
     }
     answers_free(&answers);
@@ -216,7 +217,7 @@ carry_out(struct mover *m)
         return change_report(ch, EXIT_REFUSED, "");
     }
     if (m->plan.is_done) {
-        return change_report(ch, EXIT_YES, "the members have these addresses already");
+        return change_report(ch, EXIT_YES, "the members already have these addresses");
     }
     if (!are_originals_gone(m)) {
         return change_report(ch, EXIT_REFUSED, "");
@@ -224,18 +225,19 @@ carry_out(struct mover *m)
     if (!change_confirm(ch, "Really restart all members with these addresses?")) {
         return EXIT_NO;
     }
-    if (!stop_all(m) || !judge(m, "the members wait" REPEAT) || !start_all(m)) {
+    if (!stop_all(m) || !judge(m, "the members stay stopped until the move is complete" REPEAT) ||
+        !start_all(m)) {
         return change_report(ch, EXIT_NO, "");
     }
     while (!is_back(m)) {
         if (is_late(m)) {
             return change_fail(ch,
                                EXIT_NO,
-                               "the addresses are recorded, but the cluster is not back yet: "
-                               "see hactl status");
+                               "the new addresses are recorded, but the cluster is not running "
+                               "again yet. To see why, run: hactl status");
         }
     }
-    return change_report(ch, EXIT_YES, "the addresses are changed");
+    return change_report(ch, EXIT_YES, "the new addresses are recorded");
 }
 
 enum exit_status

@@ -10,7 +10,7 @@ move_plan_read(const char *const words[], size_t n, struct move_plan *out, struc
 {
     memset(out, 0, sizeof *out);
     if (n == 0 || n > HACTL_AGENTS_MAX) {
-        return err_set(err, HA_EINVAL, "allowed: NODE=ADDRESS for each member");
+        return err_set(err, HA_EINVAL, "specify NODE=ADDRESS for each member");
     }
     for (; out->n < n; out->n++) {
         const char *word = words[out->n];
@@ -19,13 +19,16 @@ move_plan_read(const char *const words[], size_t n, struct move_plan *out, struc
 
         if (len == 0 || len >= sizeof w->node || word[len] == 0 ||
             !address_normalise(word + len + 1, w->address)) {
-            return err_set(
-                err, HA_EINVAL, "%.120s: allowed: NODE=ADDRESS, with an IP address", word);
+            return err_set(err,
+                           HA_EINVAL,
+                           "%.120s: expected NODE=ADDRESS, where ADDRESS is an IP address",
+                           word);
         }
         memcpy(w->node, word, len);
         for (const struct move_wish *before = out->at; before < w; before++) {
             if (strcmp(before->address, w->address) == 0) {
-                return err_set(err, HA_EINVAL, "%s is given to two members", w->address);
+                return err_set(
+                    err, HA_EINVAL, "the address %s is listed for two members", w->address);
             }
         }
     }
@@ -105,21 +108,22 @@ match_members(struct move_plan *plan, const json_t *record, struct err *err)
         if (m == NULL) {
             return err_set(err,
                            HA_EREFUSED,
-                           "%s is the name or the recorded address of no member, or of several",
+                           "%s does not match the name or old address of exactly one member",
                            w->node);
         }
         if (wish_of(plan, m) != NULL) {
-            return err_set(err, HA_EREFUSED, "%s is named twice", move_name(record, m));
+            return err_set(err, HA_EREFUSED, "%s is listed twice", move_name(record, m));
         }
         w->member = m;
     }
     json_array_foreach(json_object_get(record, "members"), i, m)
     {
         if (wish_of(plan, m) == NULL) {
-            return err_set(err,
-                           HA_EREFUSED,
-                           "%s is missing: name every member, also one that keeps its address",
-                           move_name(record, m));
+            return err_set(
+                err,
+                HA_EREFUSED,
+                "%s is missing. List every member, including those whose address has not changed",
+                move_name(record, m));
         }
     }
     return HA_OK;
@@ -163,14 +167,15 @@ check_machine(const struct move_wish *w, const json_t *record, struct err *err)
             w->node);
     }
     if (is_member && w->is_dead) {
-        return err_set(err, HA_EREFUSED, "%s is named dead, but answers", w->node);
+        return err_set(err, HA_EREFUSED, "%s is listed in --dead, but it still responds", w->node);
     }
     if (!is_member && !w->is_dead) {
         return err_set(err,
                        HA_EREFUSED,
-                       "%s %s. Start %s there with its own disk and this version; only if it is "
-                       "lost, add --dead %s",
-                       w->said == NULL ? "no agent answers at" : "an empty node answers at",
+                       "%s %s. Start %s there, with its own disk and this version of Hawser. Only "
+                       "if it is permanently lost, add --dead %s",
+                       w->said == NULL ? "no agent responds at"
+                                       : "an agent without any cluster data responds at",
                        w->address,
                        w->node,
                        w->node);
@@ -214,7 +219,8 @@ move_plan_judge(struct move_plan *plan, const char *dead, struct err *err)
         }
     }
     if (record == NULL) {
-        return err_set(err, HA_EREFUSED, "no member of this version answers at these addresses");
+        return err_set(
+            err, HA_EREFUSED, "no member with this version of Hawser responds at these addresses");
     }
     if (match_members(plan, record, err) != HA_OK ||
         mark_dead(plan, record, dead != NULL ? dead : "", err) != HA_OK) {
@@ -237,8 +243,8 @@ move_plan_judge(struct move_plan *plan, const char *dead, struct err *err)
     }
     return !has_dead || has_majority(plan, record)
                ? HA_OK
-               : err_set(
-                     err,
-                     HA_EREFUSED,
-                     "no majority of the voters answers, so a dead member may have a newer log");
+               : err_set(err,
+                         HA_EREFUSED,
+                         "no majority of the voting members responds, so a member listed in --dead "
+                         "might have newer information about the cluster. Start more members");
 }

@@ -30,12 +30,12 @@ site_print(const struct answers *answers, const json_t *best, FILE *to)
     const json_t *other = other_site(answers, best);
 
     if (strcmp(role, "demoting") == 0) {
-        (void)fputs("Site: this cluster is being demoted\n", to);
+        (void)fputs("Site: this cluster is becoming a standby cluster of the other site\n", to);
     }
     if (strcmp(role, "standby") != 0) {
         return;
     }
-    (void)fputs("Site: a standby cluster, which takes no writes", to);
+    (void)fputs("Site: this is a standby cluster, which accepts no writes", to);
     if (picture_text(other, "primary")[0] != 0) {
         (void)fprintf(to,
                       "; the other site's primary is %s, %s bytes ahead",
@@ -46,7 +46,7 @@ site_print(const struct answers *answers, const json_t *best, FILE *to)
     }
     if (picture_text(best, "site.last_lsn")[0] != 0) {
         (void)fprintf(to,
-                      "; its own last record is %s:%s",
+                      "; the last change that this cluster wrote is at %s:%s",
                       picture_number(best, "site.timeline"),
                       picture_text(best, "site.last_lsn"));
     }
@@ -66,18 +66,20 @@ is_demoted(const json_t *best, int64_t changes, char done[SITE_DONE_MAX])
     if (picture_text(best, "site.last_lsn")[0] != 0) {
         (void)snprintf(done,
                        SITE_DONE_MAX,
-                       "demoted: this cluster takes no writes. To go on at the other site without "
-                       "a loss, type there:\nhactl promote-cluster --after %s:%s",
+                       "demoted: this cluster accepts no more writes. To continue at the other "
+                       "site without data loss, run there:\n"
+                       "hactl promote-cluster --after %s:%s",
                        picture_number(best, "site.timeline"),
                        picture_text(best, "site.last_lsn"));
     } else if (picture_bool(best, "site.wrote_last")) {
-        (void)snprintf(done,
-                       SITE_DONE_MAX,
-                       "demoted: this cluster takes no writes. Its primary did not stop cleanly, "
-                       "so its archive and the other site may lack some. That site needs hactl "
-                       "promote-cluster --force");
+        (void)snprintf(
+            done,
+            SITE_DONE_MAX,
+            "demoted: this cluster accepts no more writes. Its primary did not shut down cleanly, "
+            "so its WAL archive and the other site might lack the latest commits. To continue at "
+            "the other site anyway, run there: hactl promote-cluster --force");
     } else {
-        (void)snprintf(done, SITE_DONE_MAX, "demoted: this cluster follows the other site");
+        (void)snprintf(done, SITE_DONE_MAX, "demoted: this cluster replicates from the other site");
     }
     return true;
 }
@@ -90,11 +92,11 @@ warn_of_archive(const struct answers *answers, FILE *to)
         const char *lsn = picture_text(answers->at[i].json, "site.unarchived_lsn");
 
         if (lsn[0] != 0) {
-            (void)fprintf(
-                to,
-                "hactl: warning: this cluster's archive lacks the WAL from %s on. No restore "
-                "reaches its last writes until the other site has made a backup\n",
-                lsn);
+            (void)fprintf(to,
+                          "hactl: warning: this cluster's WAL from %s onward was not archived. Its "
+                          "last writes cannot be restored from a backup until the other site has "
+                          "taken a new backup\n",
+                          lsn);
         }
     }
 }
@@ -121,8 +123,8 @@ wait_demoted(struct change *ch, int64_t changes, char done[SITE_DONE_MAX])
     if (is_done && ch->context->options.is_forced) {
         (void)snprintf(done,
                        SITE_DONE_MAX,
-                       "demoted: this cluster takes no writes, and gives up those that the other "
-                       "site's primary lacks");
+                       "demoted: this cluster accepts no more writes, and discards the commits "
+                       "that the other site's primary does not have");
     }
     return is_done ? EXIT_YES : EXIT_NO;
 }
@@ -146,7 +148,8 @@ verb_demote_cluster(struct context *c)
     const int64_t changes = picture_int(best, "site.changes");
 
     answers_free(&answers);
-    if (!change_confirm(&ch, "Stop all writes to this cluster, and follow the other site?")) {
+    if (!change_confirm(&ch,
+                        "Stop all writes to this cluster, and replicate from the other site?")) {
         return EXIT_NO;
     }
     json_t *body = json_pack("{s:b}", "force", c->options.is_forced);
@@ -211,7 +214,7 @@ site_post_promotion(struct change *ch, const json_t *body)
     if (best == NULL) {
         return status;
     }
-    change_note(ch, "no such member; see hactl members");
+    change_note(ch, "the cluster has no such member. To list the members, run: hactl members");
     if (m != NULL) {
         change_url_of(ch, &answers, picture_text(m, "address"), url);
         memcpy(c->agents.urls[0], url, sizeof url);
@@ -249,17 +252,18 @@ site_wait_promoted(struct change *ch, uint64_t last_lsn, const char *loss, char 
             const uint64_t fork_lsn = picture_lsn_bytes(picture_text(best, "reign.fork_lsn"));
 
             if (last_lsn != 0 && fork_lsn <= last_lsn) {
-                change_note(ch,
-                            "%.60s is the primary, but lacks the last %llu bytes of the source's "
-                            "WAL; keep the source, which has those commits",
-                            picture_leader(best),
-                            (unsigned long long)(last_lsn + 1 - fork_lsn));
+                change_note(
+                    ch,
+                    "%.60s is now the primary, but it lacks the last %llu bytes of the source's "
+                    "WAL. Do not delete the source, because it still has those commits",
+                    picture_leader(best),
+                    (unsigned long long)(last_lsn + 1 - fork_lsn));
                 polling_end(&polling);
                 return EXIT_NO;
             }
             (void)snprintf(done,
                            SITE_DONE_MAX,
-                           "promoted: %.60s is the primary; %.300s",
+                           "promoted: %.60s is the primary; %.900s",
                            picture_leader(best),
                            loss);
         }
@@ -283,8 +287,8 @@ verb_promote_cluster(struct context *c)
     enum exit_status status = change_init(&ch, c);
 
     if (status == EXIT_YES && o->after != NULL && (after == NULL || o->is_forced)) {
-        (void)fputs("hactl: --after: allowed is TIMELINE:LSN as hactl demote-cluster prints it, "
-                    "without --force\n",
+        (void)fputs("hactl: --after expects TIMELINE:LSN, as printed by hactl demote-cluster, and "
+                    "cannot be combined with --force\n",
                     c->err);
         status = EXIT_USAGE;
     }
@@ -295,8 +299,8 @@ verb_promote_cluster(struct context *c)
     if (after != NULL) { /* that it is the last one is the operator's word, and no agent's */
         (void)snprintf(loss,
                        sizeof loss,
-                       "it has replayed the record %s, so nothing is lost if the other site wrote "
-                       "none after it",
+                       "it has applied all changes up to %s, so no data is lost unless the other "
+                       "site accepted writes after that position",
                        o->after);
     }
     status = ask_to_promote(&ch, after != NULL ? after : json_pack("{s:b}", "force", false));

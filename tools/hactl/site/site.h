@@ -6,7 +6,7 @@
 
 #include "tools/hactl/common/change.h"
 
-#define SITE_DONE_MAX 400
+#define SITE_DONE_MAX 1024
 
 /* One line, and none for a cluster that takes writes. */
 void site_print(const struct answers *answers, const json_t *best, FILE *to);

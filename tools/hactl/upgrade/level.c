@@ -45,16 +45,17 @@ verb_level(struct context *c)
     if (strcmp(word, "hold") == 0) {
         return say(c,
                    "/hawser/level/hold",
-                   "held: the version before can still be started, until hactl level "
-                   "release");
+                   "held: you can roll back to the previous version of Hawser after an update, "
+                   "until you run hactl level release");
     }
     if (strcmp(word, "release") == 0) {
         return say(c,
                    "/hawser/level/release",
-                   "released: a later level is in force as soon as all members speak it");
+                   "released: the cluster switches to a newer protocol version as soon as all "
+                   "members support it, which makes an update final");
     }
     if (word[0] != 0) {
-        (void)fprintf(c->err, "hactl: level: %s: allowed are hold and release\n", word);
+        (void)fprintf(c->err, "hactl: level: %s: expected hold or release\n", word);
         return EXIT_USAGE;
     }
     return show_level(c);

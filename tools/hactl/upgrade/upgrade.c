@@ -13,7 +13,7 @@
 #define PATH "/hawser/upgrade"
 #define LOOK_MS 200
 #define FOLLOW_MS (24 * 3600 * 1000) /* without --timeout: the copies of a large database */
-#define STORY_MAX 160
+#define STORY_MAX 480
 
 struct upgrade {
     struct change ch;
@@ -71,7 +71,8 @@ post(struct upgrade *u, const struct agents *to, json_t *take_body)
     const struct agents all = c->agents;
 
     c->agents = *to;
-    (void)snprintf(u->ch.text, sizeof u->ch.text, "there is no primary: hactl status");
+    (void)snprintf(
+        u->ch.text, sizeof u->ch.text, "there is no primary. To see why, run: hactl status");
     const enum exit_status status = change_post(&u->ch, PATH, take_body);
 
     c->agents = all;
@@ -119,15 +120,16 @@ are_standbys_ready(struct upgrade *u, const json_t *picture)
         }
         client_send(&u->members, at - 1, "GET", "/hawser/status", NULL, &a);
         if (a.json == NULL || !picture_bool(m, "is_fresh") || !picture_bool(m, "is_streaming")) {
-            why = "does not answer, or does not stream: repair or remove it";
+            why = "does not respond, or is not replicating. Repair or remove it";
         } else if (!has_major(a.json, u->to) && picture_int(m, "postgres") < u->to) {
-            why = "lacks that major version or its ha_fence: deploy an image with both";
+            why = "does not have that PostgreSQL version, or Hawser's module ha_fence for it. "
+                  "Deploy an image that has both";
         }
         answer_free(&a);
         if (why != NULL) {
             (void)snprintf(u->ch.text,
                            sizeof u->ch.text,
-                           "%s %s; --force goes on without it",
+                           "%s %s. To upgrade without that member, add --force",
                            picture_text(m, "name"),
                            why);
             return false;
@@ -151,12 +153,13 @@ begin(struct upgrade *u, const json_t *picture)
         return EXIT_REFUSED;
     }
     if (o->upgrade.allows_one_copy) {
-        (void)fputs(
-            "note: until a standby is copied, new commits are lost with the primary's disk\n",
-            progress(u));
+        (void)fputs("note: until a standby has copied the upgraded data, new commits are lost if "
+                    "the primary's disk fails\n",
+                    progress(u));
     } else if (strcmp(sync, "strict") == 0 || strcmp(sync, "quorum") == 0) {
         (void)fprintf(progress(u),
-                      "note: with HA_SYNC=%s clients wait until enough standbys are copied again\n",
+                      "note: with HA_SYNC=%s, applications must wait until enough standbys have "
+                      "copied the upgraded data\n",
                       sync);
     }
     if (!o->upgrade.is_check &&
@@ -219,9 +222,9 @@ say_stories(struct upgrade *u, const json_t *picture)
 
         (void)snprintf(story,
                        sizeof story,
-                       "%.60s: %.90s",
+                       "%.60s: %.400s",
                        picture_text(m, "name"),
-                       picture_bool(m, "is_fresh") ? picture_text(m, "why") : "no answer");
+                       picture_bool(m, "is_fresh") ? picture_text(m, "why") : "does not respond");
         if (u->stories[i][0] != 0 && strcmp(story, u->stories[i]) != 0) {
             (void)fprintf(progress(u), "  %s\n", story);
         }
@@ -256,7 +259,9 @@ has_ended(struct upgrade *u, const json_t *picture)
     const bool has_primary = picture_leader(picture)[0] != 0;
 
     if (is_phase(picture, "done")) {
-        say_once(u, "The way back is closed: from now on the new version may acknowledge writes.");
+        say_once(
+            u,
+            "The upgrade can no longer be undone, because the new version may now accept writes.");
         return has_primary && !picture_bool(picture, "upgrade.needs_tending") &&
                is_everybody_new(u, picture);
     }
@@ -323,7 +328,9 @@ follow(struct upgrade *u)
         client_sleep_ms(LOOK_MS);
     } while (client_now_ms() < u->ch.until_ms);
     (void)snprintf(
-        u->ch.text, sizeof u->ch.text, "the agents go on; hactl upgrade shows where it stands");
+        u->ch.text,
+        sizeof u->ch.text,
+        "the upgrade continues in the background. To see its progress, run: hactl upgrade");
     return change_report(&u->ch, EXIT_NO, "");
 }
 
@@ -337,21 +344,22 @@ read_options(struct upgrade *u, const struct options *o)
     char *end = NULL;
 
     if (asked->is_check + asked->is_hold + asked->is_undo + asked->is_finish > 1) {
-        return "allowed: one of --check, --hold, --undo and --finish";
+        return "use only one of --check, --hold, --undo and --finish";
     }
     if (strcmp(mode, "link") != 0 && strcmp(mode, "clone") != 0 && strcmp(mode, "copy") != 0) {
-        return "--mode: allowed: link, clone or copy";
+        return "--mode: expected link, clone or copy";
     }
     if (o->n_words == 0) {
         return asked->is_check || asked->is_hold || asked->allows_one_copy || asked->mode != NULL
-                   ? "name the new major version, as in hactl upgrade 17"
+                   ? "specify the new major version, as in hactl upgrade 17"
                    : NULL;
     }
     u->to = strtol(o->words[0], &end, 10);
     if (*end != 0 || u->to < 10 || u->to > 63) {
-        return "MAJOR: allowed: a major version of PostgreSQL, such as 17";
+        return "expected a major version of PostgreSQL, such as 17";
     }
-    return asked->is_undo || asked->is_finish ? "--undo and --finish take no version" : NULL;
+    return asked->is_undo || asked->is_finish ? "--undo and --finish do not accept a version"
+                                              : NULL;
 }
 
 static enum exit_status
@@ -359,14 +367,14 @@ finish(struct upgrade *u)
 {
     struct context *c = u->ch.context;
 
-    if (!change_confirm(&u->ch, "Remove the data from before the upgrade on all members?")) {
+    if (!change_confirm(&u->ch, "Delete the old PostgreSQL version's data on all members?")) {
         return EXIT_NO;
     }
     json_t *body = json_pack("{s:s,s:b}", "step", "finish", "force", c->options.is_forced);
 
     return change_report(&u->ch,
                          post(u, u->holder.n != 0 ? &u->holder : &c->agents, body),
-                         "each member removes its data from before the upgrade");
+                         "each member is deleting the old PostgreSQL version's data");
 }
 
 static enum exit_status
