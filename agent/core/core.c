@@ -92,8 +92,9 @@ core_init(struct core *core,
         core->rebuild.machine = (struct machine){.state = REBUILD_DUE, .since = now};
         (void)snprintf(core->rebuild.why,
                        sizeof core->rebuild.why,
-                       durable->parted_lsn != 0 ? REBUILD_WHY_PARTED
-                                                : "its history was abandoned by a forced recovery");
+                       durable->parted_lsn != 0
+                           ? REBUILD_WHY_PARTED
+                           : "a forced recovery continued without this member's data");
     }
     promise_init(&core->promise, durable, now);
     lease_reset(&core->lease, 0);
@@ -144,7 +145,8 @@ on_state(struct core *core, struct effect_list *fx, const struct state *state, u
                    LOG_LEVEL_ERROR,
                    0,
                    "state_refused",
-                   "a state of reign %llu behind one of reign %llu: no log goes back; not taken",
+                   "ignoring a cluster state of reign %llu, because it is older than the current "
+                   "state of reign %llu",
                    (unsigned long long)state->reign,
                    (unsigned long long)reign);
         return;
@@ -158,7 +160,7 @@ on_state(struct core *core, struct effect_list *fx, const struct state *state, u
                    LOG_LEVEL_INFO,
                    0,
                    "primary_stopped",
-                   "reign %llu is vacant; its last record: %X/%X",
+                   "the primary has stopped (reign %llu); its last WAL record is at %X/%X",
                    (unsigned long long)state->reign,
                    (unsigned)(state->final_lsn >> 32),
                    (unsigned)state->final_lsn);
@@ -173,24 +175,26 @@ on_state(struct core *core, struct effect_list *fx, const struct state *state, u
                    LOG_LEVEL_INFO,
                    0,
                    "reign",
-                   "reign %llu %s %s: %s",
+                   "primary change (reign %llu): %s %s: %s",
                    (unsigned long long)state->reign,
-                   state->holder != 0 ? "is held by" : "has no holder; the data are those of",
+                   state->holder != 0 ? "the primary is"
+                                      : "there is no primary yet; continuing with the data of",
                    state->history[state->n_history - 1].holder_address,
                    state->history[state->n_history - 1].why);
     }
     if (state->generation != generation) {
-        effect_log(fx,
-                   LOG_LEVEL_INFO,
-                   0,
-                   "declaration",
-                   "declaration %llu by %s: primary %s, failover %s, lease %u ms, %u members",
-                   (unsigned long long)state->generation,
-                   state->declared_by[0] != 0 ? state->declared_by : "the founders",
-                   state->declaration.primary,
-                   state->declaration.failover == FAILOVER_AUTO ? "auto" : "declared",
-                   state->declaration.lease_ms,
-                   state->declaration.n_members);
+        effect_log(
+            fx,
+            LOG_LEVEL_INFO,
+            0,
+            "declaration",
+            "configuration %llu, set by %s: primary %s, failover %s, lease %u ms, %u members",
+            (unsigned long long)state->generation,
+            state->declared_by[0] != 0 ? state->declared_by : "the first members",
+            state->declaration.primary,
+            state->declaration.failover == FAILOVER_AUTO ? "auto" : "declared",
+            state->declaration.lease_ms,
+            state->declaration.n_members);
     }
     durable_note_cluster(core, state->cluster_id);
     durable_note_level(core, state_level(state));
@@ -244,14 +248,15 @@ on_unknown(struct core *core, struct effect_list *fx, const char *from)
 
     peer_note_unknown(core, from);
     if (p != NULL && p->n_unknown == 1) {
-        effect_log(fx,
-                   LOG_LEVEL_INFO,
-                   0,
-                   "unknown_message",
-                   "%s runs %s and sends a kind of message that %s does not know: ignored",
-                   from,
-                   p->status.version[0] != 0 ? p->status.version : "a later version",
-                   HAWSER_VERSION);
+        effect_log(
+            fx,
+            LOG_LEVEL_INFO,
+            0,
+            "unknown_message",
+            "%s runs %s, and sent a type of message that version %s does not know; ignoring it",
+            from,
+            p->status.version[0] != 0 ? p->status.version : "a later version",
+            HAWSER_VERSION);
     }
 }
 
@@ -460,8 +465,8 @@ decide_step(struct core *core, const struct event *event, struct effect_list *fx
         effect_exit(core,
                     fx,
                     1,
-                    "this machine's clock since its start went back by %lld ms: no lease can be "
-                    "kept by it",
+                    "exiting, because this machine's uptime clock went back by %lld ms, and the "
+                    "agent needs that clock to prevent two primaries",
                     (long long)mono_sub(core->now, event->now));
         return;
     }
@@ -474,7 +479,8 @@ decide_step(struct core *core, const struct event *event, struct effect_list *fx
                    LOG_LEVEL_WARN,
                    0,
                    "stall",
-                   "this agent did not run for %lld ms; it decides nothing for one lease",
+                   "this agent was suspended or got no CPU time for %lld ms; for safety, it makes "
+                   "no decisions for one lease period",
                    (long long)mono_sub(event->now, core->now));
     }
     if (core->raft.leader != 0) {

@@ -133,19 +133,19 @@ static const char *
 name_fault(const struct document_entry *e)
 {
     if (document_section_is_ordered(e->section)) {
-        return e->name[0] == 0 ? NULL : "a line has no name";
+        return e->name[0] == 0 ? NULL : "a line in this section must not have a name";
     }
     if (strlen(e->name) >= DOCUMENT_NAME_MAX) {
-        return "a name has at most 127 bytes";
+        return "a name must not be longer than 127 bytes";
     }
     if (!fits_a_line(e->name) || strchr(e->name, '=') != NULL ||
         !document_text_is_printable(e->name)) {
-        return "a name is not empty, has no '=' or control character, no space at either end, and "
-               "does not begin with '#' or '['";
+        return "a name must not be empty, contain '=' or a control character, have a space at "
+               "either end, or begin with '#' or '['";
     }
     if (e->section == DOCUMENT_POSTGRES &&
         !has_only(e->name, "abcdefghijklmnopqrstuvwxyz0123456789_.$")) {
-        return "the name of a setting consists of letters, digits, '_', '$' and '.'";
+        return "the name of a setting may contain only letters, digits, '_', '$' and '.'";
     }
     return NULL;
 }
@@ -158,17 +158,16 @@ entry_fault(const struct document_entry *e)
     }
     if (scope_rank(e->scope) == 3 && (e->scope[0] == 0 || strlen(e->scope) >= HA_ADDRESS_MAX ||
                                       !has_only(e->scope, "0123456789abcdef.:"))) {
-        return "a scope is all, primary, standby or the address of a member";
+        return "the scope must be all, primary, standby or the address of a member";
     }
     if (strlen(e->value) >= DOCUMENT_VALUE_MAX) {
-        return "a value has at most 2047 bytes";
+        return "a value must not be longer than 2047 bytes";
     }
     if (!document_text_is_printable(e->value)) {
-        return "a value is one line of UTF-8, without tabs or other control characters";
+        return "a value must be one line of UTF-8, without tabs or other control characters";
     }
     if (document_section_is_ordered(e->section) && !fits_a_line(e->value)) {
-        return "a line is not empty, has no space at either end, and does not begin with '#' or "
-               "'['";
+        return "a line must not be empty, have a space at either end, or begin with '#' or '['";
     }
     return name_fault(e);
 }
@@ -348,8 +347,8 @@ document_check_size(const char *bytes, size_t len, uint8_t level, struct err *er
     }
     return err_set(err,
                    HA_ETOOBIG,
-                   "the declared settings are full: they hold %d entries and %d bytes until all "
-                   "members are updated; then type: hactl level release",
+                   "the cluster's settings are full: the limit is %d entries and %d bytes. To "
+                   "raise it, update all members, then run: hactl level release",
                    DOCUMENT_SMALL_ENTRIES_MAX,
                    DOCUMENT_SMALL_BYTES_MAX);
 }
@@ -427,7 +426,10 @@ document_draft_put(struct document_draft *draft,
 
     if (document_section_is_ordered(entry->section)) {
         if (number > n + 1) {
-            return err_set(err, HA_EINVAL, "there is no line %zu for it to follow", number - 1);
+            return err_set(err,
+                           HA_EINVAL,
+                           "the line cannot be inserted after line %zu, which does not exist",
+                           number - 1);
         }
         i += number == 0 ? n : number - 1;
         n = 0;
@@ -436,7 +438,7 @@ document_draft_put(struct document_draft *draft,
         (n == 0 && draft->n_entries == DOCUMENT_ENTRIES_MAX)) {
         return err_set(err,
                        HA_ETOOBIG,
-                       "the declared settings are full: they hold at most %d entries and %d bytes",
+                       "the cluster's settings are full: the limit is %d entries and %d bytes",
                        DOCUMENT_ENTRIES_MAX,
                        DOCUMENT_BYTES_MAX);
     }

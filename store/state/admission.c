@@ -72,20 +72,24 @@ admission_expel_fault(const struct state *state, const char *address, struct err
 
     if (state->level < LEVEL_VERIFIED) {
         return reason_refuse(
-            err, REASON_LEVEL_TOO_LOW, "it needs level 2: finish the update (hactl level)");
+            err,
+            REASON_LEVEL_TOO_LOW,
+            "this needs protocol version 2; finish updating Hawser (see hactl level)");
     }
     if (admission_is_expelled(state, address)) {
         return HA_OK;
     }
     if (state_member_at(state, address) == NULL &&
         !declaration_lists(&state->declaration, address)) {
-        return reason_refuse(err, REASON_UNKNOWN_MEMBER, "it is neither a member nor declared");
+        return reason_refuse(err,
+                             REASON_UNKNOWN_MEMBER,
+                             "that address is not a member, and is not in the member list");
     }
     if (admission_count_expelled(state) == HA_EXPELLED_MAX) {
-        return reason_refuse(
-            err,
-            REASON_TOO_MANY_EXPELLED,
-            "too many addresses are expelled: readmit one that is no longer declared");
+        return reason_refuse(err,
+                             REASON_TOO_MANY_EXPELLED,
+                             "too many addresses are expelled; run hactl readmit for one that is "
+                             "no longer in the member list");
     }
     for (size_t i = 0; i < state_slots(state); i++) {
         const struct member *m = &state->members[i];
@@ -101,10 +105,10 @@ admission_expel_fault(const struct state *state, const char *address, struct err
     }
     return n_left > state_count_voters(state) / 2
                ? HA_OK
-               : reason_refuse(
-                     err,
-                     REASON_NO_MAJORITY,
-                     "the others are no majority: cut it off, use hactl recover, then expel it");
+               : reason_refuse(err,
+                               REASON_NO_MAJORITY,
+                               "the other members are not a majority; disconnect that machine from "
+                               "the network, run hactl recover, then expel it");
 }
 
 void

@@ -301,8 +301,9 @@ declaration_fault(const struct declaration *d)
     for (size_t i = 0; i < d->n_members; i++) {
         if (strcmp(d->members[i].address, d->primary) == 0) {
             return d->members[i].kind == MEMBER_DATABASE ? NULL
-                   : d->members[i].kind == MEMBER_READER ? "the primary is a reader"
-                                                         : "the primary is a witness";
+                   : d->members[i].kind == MEMBER_READER
+                       ? "the primary must not be listed as a reader"
+                       : "the primary must not be listed as a witness";
         }
     }
     return "the primary is not one of the members";

@@ -308,7 +308,8 @@ all_follow(const struct story *y, char why[160])
         if (sim->is_member[n->self] && n->config.kind == MEMBER_DATABASE &&
             (y->phase != FOLLOWING || !n->pg.is_streaming || n->pg.branch != y->other->pg.branch ||
              strcmp(n->pg.upstream, n == leader ? OTHER_ADDRESS : leader->address) != 0)) {
-            (void)snprintf(why, 160, "phase %d, node%u: %s", y->phase, n->self + 1U, n->core.why);
+            (void)snprintf(
+                why, 160, "phase %d, node%u: %.120s", y->phase, n->self + 1U, n->core.why);
             return false;
         }
     }

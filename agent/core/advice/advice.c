@@ -17,7 +17,8 @@
 #include "store/state/sync.h"
 #include "store/state/voters.h"
 
-#define LIST_MAX (HA_FIRST_SLOTS * 40)
+#define LIST_MAX (HA_FIRST_SLOTS * HA_ADDRESS_MAX)
+#define LOSES_NO_COMMIT "A switchover will not lose any committed transactions"
 #define AND_THEN " && "
 /* An agent does not look at unreadable data again, because the directory may be half restored. */
 #define AND_RESTART ", and restart its agent"
@@ -130,7 +131,7 @@ type(const struct facts *f, const char *lead, enum advice_action action, const c
     } else if (action == ACTION_ADD_MEMBER) {
         SAY(line, " --wait");
     }
-    STEP(f, action, member, "%s%s", is_first ? "Type: " : lead, line);
+    STEP(f, action, member, "%s%s", is_first ? "Run: " : lead, line);
     if (!is_chained) {
         out->command[0] = 0;
     }
@@ -155,7 +156,7 @@ wait_or_repair(const struct facts *f, const char *member, const char *text)
         return;
     }
     SAY(f->out->why,
-        "; no progress since %02u:%02u:%02u UTC",
+        "; there has been no progress since %02u:%02u:%02u UTC",
         (unsigned)(since_s / 3600 % 24),
         (unsigned)(since_s / 60 % 60),
         (unsigned)(since_s % 60));
@@ -175,13 +176,13 @@ wait_for_work(const struct facts *f, const char *address, const struct status *s
             (unsigned long long)(pg->clone_done_bytes >> 20),
             (unsigned long long)(pg->clone_total_bytes >> 20));
     } else if (pg->run == PG_RUN_UP && pg->is_streaming) {
-        SAY(how_far, "it receives its last WAL segment again");
+        SAY(how_far, "it is receiving its last WAL file again");
     } else if (pg->run == PG_RUN_UP && pg->is_in_recovery) {
         const uint64_t end_lsn = st->stored_lsn > pg->lsn ? st->stored_lsn : pg->lsn;
         char at[LSN_TEXT_MAX];
 
         lsn_format(pg->replay_lsn, at);
-        SAY(how_far, "it replays WAL at %s", at);
+        SAY(how_far, "it is replaying WAL at %s", at);
         if (end_lsn > pg->replay_lsn) {
             SAY(how_far,
                 ", with %llu MB left",
@@ -213,7 +214,7 @@ offer_force(const struct facts *f, const char *member)
 {
     if (member != NULL && f->out->n_absent > 0 &&
         !recover_lacks_data(&f->core->state, &picture_member_at(f->picture, member)->status.pg)) {
-        type(f, "; only if they are permanently lost, type: ", ACTION_FORCE, member);
+        type(f, "; only if they are permanently lost, run: ", ACTION_FORCE, member);
     }
 }
 
@@ -264,7 +265,8 @@ offer_accept(const struct facts *f, const char *lead, const struct candidate *to
         STEP(f,
              ACTION_REPAIR,
              to->member->address,
-             "%s the tags that keep %s from taking over (hactl tags), and ask again",
+             "%s the tags that prevent %s from becoming the primary (hactl tags), and check the "
+             "status again",
              f->out->n_steps == 0 ? "Remove" : "; or remove",
              to->member->address);
     } else if (can_accept(f, to)) {
@@ -292,7 +294,7 @@ offer_older_data(const struct facts *f)
 
     if (f->rule == RULE_PRIMARY_LOST && !f->is_holder_here && c != NULL && c->is_listed &&
         !c->status->is_nofailover && rejoin_timeline(&f->core->state, &c->status->pg) != 0) {
-        type(f, "; only if that is impossible, type: ", ACTION_SWITCHOVER, c->member->address);
+        type(f, "; only if that is impossible, run: ", ACTION_SWITCHOVER, c->member->address);
     }
 }
 
@@ -312,7 +314,7 @@ advise_move(const struct facts *f)
     }
     const char *address = to->member->address;
     const bool is_first = f->out->n_steps == 0;
-    const char *lead = is_reader ? "; only if that is impossible, type: " : ", or type: ";
+    const char *lead = is_reader ? "; only if that is impossible, run: " : ", or run: ";
 
     if (!is_reader && to->is_listed) {
         type(f, lead, ACTION_SWITCHOVER, address);
@@ -326,12 +328,12 @@ advise_move(const struct facts *f)
              "%s %s back into REPLICAS_IP, deploy",
              is_first ? "Put" : ", or put",
              address);
-        type(f, ", and type: ", ACTION_SWITCHOVER, address);
+        type(f, ", and run: ", ACTION_SWITCHOVER, address);
     } else {
         STEP(f,
              ACTION_DEPLOY_PRIMARY,
              address,
-             "%s PRIMARY_IP=%s, take that address out of READER_IPS, and deploy",
+             "%s PRIMARY_IP=%s, remove that address from READER_IPS, and deploy",
              is_first ? "Set" : "; only if that is impossible, set",
              address);
     }
@@ -359,13 +361,15 @@ advise_better_copy(const struct facts *f)
     const struct candidate *fetcher = candidate_find(f->list, f->n, f->core->governor.fetch_member);
 
     if (f->rule == RULE_AWAITS_COPY || f->named == NULL) {
-        wait_or_repair(f, awaited_address(f), "It goes on by itself");
+        wait_or_repair(f, awaited_address(f), "Wait: this should resolve automatically");
     } else {
         const char *address = f->named->member->address;
 
-        STEP(f, ACTION_REPAIR, address, "Look at PostgreSQL on %s", address);
+        STEP(f, ACTION_REPAIR, address, "Check PostgreSQL on %s", address);
     }
-    offer_accept(f, "; only to give up its WAL, type: ", fetcher != NULL ? fetcher : fullest(f));
+    offer_accept(f,
+                 "; only if you accept losing the newer commits on that member, run: ",
+                 fetcher != NULL ? fetcher : fullest(f));
 }
 
 /* False unless the holder is here, and stays as it is without an operator. */
@@ -375,26 +379,29 @@ advise_holder(const struct facts *f, bool is_restoring)
     const uint16_t rule = f->is_holder_here ? f->holder->status.rule : RULE_NONE;
     const bool fails_to_start = rule == RULE_PRIMARY_DOES_NOT_START || rule == RULE_INITDB_FAILS;
     const char *repair = rule == RULE_PRIMARY_DATA_UNREADABLE ? "Restore the data directory of"
-                         : fails_to_start                     ? "Fix what it names on"
+                         : fails_to_start                     ? "Fix the error above on"
                          : rule == RULE_KILL_HANGS
-                             ? "Look at the disks, else restart the machine, of"
+                             ? "Check the disks and, if they are healthy, reboot"
                              : NULL;
 
     if (rule == RULE_CLIENTS_WAIT && f->out->n_absent > 0) {
         start_absent(f); /* a standby must have the holder's newest commits first */
     } else if (is_restoring && rule == RULE_INITDB_FAILS) {
-        STEP(f, ACTION_REPAIR, f->holder->address, "Fix what the line `Restore fails` names");
+        STEP(f, ACTION_REPAIR, f->holder->address, "Fix the error in the line `Restore fails`");
     } else if (is_restoring) {
-        STEP(f, ACTION_WAIT, NULL, "Wait: a restore takes as long as its data need");
+        STEP(f,
+             ACTION_WAIT,
+             NULL,
+             "Wait for the restore to finish, which can take a long time for a large database");
     } else if (repair != NULL && f->successor == NULL) {
         const char *then = rule == RULE_PRIMARY_DATA_UNREADABLE ? AND_RESTART : "";
 
         STEP(f, ACTION_REPAIR, f->holder->address, "%s %s%s", repair, f->holder->address, then);
     } else if (repair != NULL) {
         if (fails_to_start) {
-            STEP(f, ACTION_REPAIR, f->holder->address, "Fix that");
+            STEP(f, ACTION_REPAIR, f->holder->address, "Fix the error above");
         }
-        type(f, ", or type: ", ACTION_SWITCHOVER, f->successor->member->address);
+        type(f, ", or run: ", ACTION_SWITCHOVER, f->successor->member->address);
     }
     return f->out->n_steps > 0;
 }
@@ -409,7 +416,7 @@ advise_full_disk(const struct facts *f)
         return false;
     }
     STEP(f, ACTION_REPAIR, h->address, "Enlarge the disk of %s", h->address);
-    type(f, ", or type: ", ACTION_GIVE_UP_SLOTS, NULL);
+    type(f, ", or run: ", ACTION_GIVE_UP_SLOTS, NULL);
     return true;
 }
 
@@ -423,13 +430,14 @@ advise_first(const struct facts *f)
         STEP(f,
              ACTION_REPAIR,
              declared,
-             "Restore the data directory of %s or move it away" AND_RESTART,
+             "Restore the data directory of %s or move it elsewhere" AND_RESTART,
              declared);
     } else if (f->rule == RULE_DATA_OUTSIDE_PGDATA) {
         STEP(f,
              ACTION_REPAIR,
              NULL,
-             "Set PGDATA to that directory, or move it out of the volume; then start again");
+             "Set PGDATA to that directory, or move the directory out of the volume; then restart "
+             "that agent");
     } else if (f->named != NULL) { /* it has data, or newer ones */
         type(f, "", ACTION_SWITCHOVER, f->named->member->address);
     } else if (f->rule != RULE_FOUNDER_MISSING) {
@@ -437,7 +445,7 @@ advise_first(const struct facts *f)
     } else if (f->out->n_absent > 0 && f->successor != NULL) {
         start_absent(f);
         type(f,
-             "; or, to begin with an empty database elsewhere, type: ",
+             "; or, to start with an empty database on another member, run: ",
              ACTION_SWITCHOVER,
              f->successor->member->address);
     }
@@ -453,7 +461,7 @@ advise_by_rule(const struct facts *f)
     case RULE_ONLY_OTHER_TIMELINE:
         start_absent(f);
         offer_accept(f,
-                     "; only if that is impossible, type: ",
+                     "; only if that is impossible, run: ",
                      f->rule == RULE_ONLY_OTHER_TIMELINE ? f->named : fullest(f));
         return;
     case RULE_AWAITS_COPY:
@@ -487,17 +495,21 @@ advise_by_rule(const struct facts *f)
     if (f->core->state.cluster_id == 0) {
         start_absent(f);
     } else if (f->is_holder_here && f->successor != NULL) {
-        wait_or_repair(f, f->holder->address, "It goes on by itself");
+        wait_or_repair(f, f->holder->address, "Wait: this should resolve automatically");
         type(f,
-             is_stalled(f) ? ", or type: " : "; if it does not, type: ",
+             is_stalled(f) ? ", or run: " : "; if it does not, run: ",
              ACTION_SWITCHOVER,
              f->successor->member->address);
     } else if (f->is_holder_here || f->core->raft.is_ready || f->core->raft.leader == 0) {
         /* Otherwise only Raft's leader knows whether the wait ends by itself. */
-        wait_or_repair(f, awaited_address(f), "It goes on by itself; hactl explain shows details");
+        wait_or_repair(f,
+                       awaited_address(f),
+                       "Wait: this should resolve automatically; hactl explain shows details");
         if (is_stalled(f)) {
-            STEP(
-                f, ACTION_EXPLAIN, NULL, "; to see what each agent waits for, type: hactl explain");
+            STEP(f,
+                 ACTION_EXPLAIN,
+                 NULL,
+                 "; to see what each agent is waiting for, run: hactl explain");
         }
     }
 }
@@ -521,21 +533,21 @@ explain_outage(const struct facts *f)
 
     if (out->problem == PROBLEM_NO_MAJORITY) {
         SAY(out->why,
-            "only %zu of %zu members answer, which is no majority; no answer from %s",
+            "only %zu of %zu members are reachable, which is not a majority; no response from %s",
             f->n_voters - out->n_absent,
             f->n_voters,
             f->absent);
     } else if (h != NULL && !h->is_fresh &&
                (f->rule == RULE_PRIMARY_LOST || f->rule == RULE_PAUSED)) {
         SAY(out->why,
-            "%s (%s), the primary, does not answer%s (rule %u)",
+            "%s (%s), the primary, does not respond%s (rule %u)",
             h->address,
             h->name,
             f->rule == RULE_PAUSED ? ", and the cluster is paused" : "",
             f->rule);
     } else if (h != NULL && waits_for_holder(f)) {
         SAY(out->why,
-            "%s (%s) is to be the primary, and is not ready: %s (rule %u)",
+            "%s (%s) should be the primary, but is not ready: %s (rule %u)",
             h->address,
             h->name,
             h->status.why,
@@ -583,7 +595,8 @@ advise_outage(const struct facts *f, bool is_restoring)
     if (f->not_updated[0] != 0 && (!has_majority(f) || f->rule == RULE_PRIMARY_NOT_UPDATED)) {
         /* Those members may well run and take writes, so no force is offered. */
         SAY(out->why,
-            "this version cannot hear the first release, which is still on %s",
+            "this version of Hawser cannot communicate with the first release, which is still on "
+            "%s",
             f->not_updated);
         STEP(f,
              ACTION_UPDATE,
@@ -607,7 +620,7 @@ advise_outage(const struct facts *f, bool is_restoring)
         advise_by_rule(f);
     }
     if (out->n_steps == 0) {
-        STEP(f, ACTION_EXPLAIN, NULL, "Type: hactl explain, which shows what each agent waits for");
+        STEP(f, ACTION_EXPLAIN, NULL, "To see what each agent is waiting for, run: hactl explain");
     }
 }
 
@@ -618,16 +631,19 @@ advise_sick(const struct facts *f, const struct picture_member *head)
 {
     f->out->problem = PROBLEM_PRIMARY_SICK;
     SAY(f->out->why,
-        "%s, the primary, is sick (%s)",
+        "%s, the primary, is unhealthy (%s)",
         head->address,
         health_text(head->status.health));
     if (head->status.health == HEALTH_HUNG) {
         type(f, "", ACTION_RESTART, head->address);
     } else {
-        STEP(f, ACTION_REPAIR, head->address, "Fix that on %s", head->address);
+        STEP(f, ACTION_REPAIR, head->address, "Fix that problem on %s", head->address);
     }
     if (f->successor != NULL && f->successor->is_listed && !f->core->state.is_paused) {
-        type(f, "; to replace it, type: ", ACTION_SWITCHOVER, f->successor->member->address);
+        type(f,
+             "; to move the primary to another member, run: ",
+             ACTION_SWITCHOVER,
+             f->successor->member->address);
     }
 }
 
@@ -640,33 +656,33 @@ advise_unreachable(const struct facts *f, const struct picture_member *holder)
     f->out->problem = st->is_closed                    ? PROBLEM_NO_PRIMARY
                       : standstill_do_commits_wait(st) ? PROBLEM_COMMITS_WAIT
                                                        : PROBLEM_PRIMARY_UNREACHABLE;
-    SAY(f->out->why, "no standby gets WAL from %s, the primary", holder->address);
+    SAY(f->out->why, "no standby can replicate from %s, the primary", holder->address);
     STEP(f, ACTION_REPAIR, holder->address, "Open PostgreSQL's port between the members");
     if (to == NULL) {
         STEP(f,
              ACTION_STOP,
              holder->address,
-             "; only if that is impossible, stop the agent on %s, and ask again",
+             "; only if that is impossible, stop the agent on %s, and check the status again",
              holder->address);
-        SAY(f->out->risk, "At risk in a failover: what only that server has");
+        SAY(f->out->risk, "At risk in a failover: commits that are stored only on that server");
         return;
     }
     if (!to->is_fresh) { /* it has stopped since the primary's word, or only this agent misses it */
         STEP(f,
              ACTION_REPAIR,
              holder->address,
-             ", or ask the agent on %s, which has heard a standby that can take over",
+             ", or check the status on %s, whose agent knows of a standby that can take over",
              holder->address);
         return;
     }
     if (f->core->state.is_paused) {
-        type(f, ", or type: ", ACTION_RESUME, NULL);
+        type(f, ", or run: ", ACTION_RESUME, NULL);
     }
     type(f,
-         f->core->state.is_paused ? AND_THEN : ", or type: ",
+         f->core->state.is_paused ? AND_THEN : ", or run: ",
          ACTION_SWITCHOVER,
          to->member->address);
-    SAY(f->out->risk, "At risk in a switchover: no acknowledged commit");
+    SAY(f->out->risk, LOSES_NO_COMMIT);
 }
 
 /* A standby that answers, and confirms no commit; NULL if there is none. */
@@ -694,14 +710,16 @@ advise_commits(const struct facts *f, const struct picture_member *primary)
     struct advice *out = f->out;
 
     out->problem = PROBLEM_COMMITS_WAIT;
-    SAY(out->why, "too few synchronous standbys confirm them (HA_SYNC=%s)", sync_mode_text(mode));
+    SAY(out->why,
+        "too few synchronous standbys are confirming commits (HA_SYNC=%s)",
+        sync_mode_text(mode));
     if (out->n_absent > 0) {
-        SAY(out->why, "; no answer from %s", f->absent);
+        SAY(out->why, "; no response from %s", f->absent);
         start_absent(f);
     } else if (idle == NULL) {
-        STEP(f, ACTION_REPAIR, NULL, "Add a standby that has no tag nosync");
+        STEP(f, ACTION_REPAIR, NULL, "Add a standby that does not have the tag nosync");
     } else if (!idle->status.is_working) {
-        STEP(f, ACTION_REPAIR, idle->address, "Fix that on %s", idle->address);
+        STEP(f, ACTION_REPAIR, idle->address, "Fix that problem on %s", idle->address);
     }
     if (idle != NULL && idle->status.is_working && !is_stalled(f)) {
         wait_for_work(f, idle->address, &idle->status);
@@ -713,9 +731,10 @@ advise_commits(const struct facts *f, const struct picture_member *primary)
     if (!has_majority(f)) {
         offer_force(f, primary->address);
     } else if (sync_mode_in_force(&f->core->state) != SYNC_ON) {
-        type(f, ", or type: ", ACTION_SYNC_ON, NULL);
+        type(f, ", or run: ", ACTION_SYNC_ON, NULL);
     } else {
-        wait_or_repair(f, primary->address, "; commits go on by themselves within seconds");
+        wait_or_repair(
+            f, primary->address, "; commits should continue automatically within seconds");
     }
 }
 
@@ -728,37 +747,41 @@ weigh(const struct facts *f)
     struct advice *out = f->out;
     const struct advice_step *last = &out->steps[out->n_steps - 1];
     const bool is_switchover = last->action == ACTION_SWITCHOVER;
-    const char *risk = "At risk: nothing while writes wait";
+    const char *risk = "Waiting does not lose any data";
     struct loss loss;
 
     if (last->action == ACTION_FORCE) {
-        risk = "At risk with --force: commits that only the missing members have, and two "
-               "primaries if they still run";
+        risk = "At risk with --force: commits that only the unreachable members have are lost, and "
+               "if those members are still running, you can end up with two primaries";
     } else if (last->action == ACTION_GIVE_UP_SLOTS) {
-        risk = "At risk with that setting: the slots, whose consumers must be set up again";
+        risk = "At risk with that setting: the replication slots are discarded, and the programs "
+               "that read them must be set up again";
     } else if (out->problem == PROBLEM_COMMITS_WAIT) {
-        risk = "At risk with HA_SYNC=on: new commits are on fewer servers, or on the primary "
-               "alone, until the standbys are back";
+        risk = "At risk with HA_SYNC=on: until the standbys return, new commits are stored on "
+               "fewer servers, or only on the primary";
     } else if (out->problem == PROBLEM_PRIMARY_SICK) {
-        SAY(out->risk, "At risk: what only that server has");
+        SAY(out->risk, "At risk: commits that are stored only on that server");
         if (is_switchover) {
-            SAY(out->risk, "; hactl plan %s shows the cost of a switchover", last->member);
+            SAY(out->risk, "; hactl plan %s shows what a switchover would lose", last->member);
         }
         return;
     } else if (last->action == ACTION_ACCEPT) {
-        risk = "At risk with accept: commits that this member lacks; it says which, and acts only "
-               "with --force";
+        risk = "At risk with accept: commits that this member is missing are lost. The command "
+               "shows the loss, and changes nothing until you add --force";
     } else if (last->action == ACTION_DEPLOY_PRIMARY ||
                (is_switchover &&
                 picture_member_at(f->picture, last->member)->kind == MEMBER_READER)) {
-        risk = "At risk with the reader as the primary: commits that it has not received";
+        risk = "At risk if the reader becomes the primary: commits that it has not received";
     } else if (is_switchover) {
         loss_now(f->core, f->picture->leader != NULL, &loss);
-        SAY(out->risk, "At risk in a switchover: ");
+        if (loss.text[0] != 0) {
+            SAY(out->risk, "At risk in a switchover: %s", loss.text);
+            return;
+        }
         /* Members of earlier versions do not say how far their WAL reached. */
-        risk = loss.text[0] != 0                              ? loss.text
-               : core_common_level(f->core) >= LEVEL_POSITION ? "no acknowledged commit"
-                                                              : "what only the last primary has";
+        risk = core_common_level(f->core) >= LEVEL_POSITION
+                   ? LOSES_NO_COMMIT
+                   : "At risk in a switchover: commits that are stored only on the old primary";
     }
     SAY(out->risk, "%s", risk);
 }
@@ -865,7 +888,7 @@ core_advise(const struct picture *p, bool is_restoring, struct advice *out)
         advise_commits(&f, head);
     } else if (out->n_absent > 0) {
         out->problem = PROBLEM_MEMBERS_ABSENT;
-        SAY(out->why, "no answer from %s", f.absent);
+        SAY(out->why, "no response from %s", f.absent);
         start_absent(&f);
         return;
     }

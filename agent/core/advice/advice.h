@@ -13,7 +13,7 @@
 #include "agent/core/view/picture.h"
 
 #define ADVICE_STEPS_MAX 4
-#define ADVICE_TEXT_MAX 640
+#define ADVICE_TEXT_MAX 1024
 #define ADVICE_GIVE_UP_SLOTS "settings set hawser.give_up_slots=on"
 
 enum advice_problem {

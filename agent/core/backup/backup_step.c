@@ -381,11 +381,16 @@ int
 backup_drop_wal(const struct picture *p, struct backup_record *r, struct err *err)
 {
     if (p->core->state.level < DROPS_WAL_FROM_LEVEL) {
-        return reason_refuse(err, REASON_LEVEL_TOO_LOW, "not all members have this version yet");
+        return reason_refuse(
+            err,
+            REASON_LEVEL_TOO_LOW,
+            "some members still run an older version of Hawser; finish the update first");
     }
     if (r->stalled_s == 0 || p->leader == NULL) {
         return reason_refuse(
-            err, REASON_NOT_FOUND, "no primary has WAL that waits for a repository which fails");
+            err,
+            REASON_NOT_FOUND,
+            "there is no WAL to drop: no primary is keeping WAL for a failing backup repository");
     }
     r->until_s = backup_range_end_s(r);
     r->drop_mb = (int64_t)(p->leader->status.pg.lsn >> 20);
@@ -403,7 +408,7 @@ backup_move_drills(const struct picture *p,
     if (!can_drill(p, m)) {
         return reason_refuse(err,
                              REASON_UNKNOWN_MEMBER,
-                             "that is neither the primary nor a sound standby that streams");
+                             "that member is neither the primary nor a healthy, streaming standby");
     }
     backup_text_copy(r->drill_address, sizeof r->drill_address, m->address);
     return HA_OK;
@@ -415,19 +420,19 @@ backup_ask(struct backup_record *r, enum backup_kind kind, struct err *err)
     if (r->repository == 0) {
         return reason_refuse(err,
                              REASON_NO_REPOSITORY,
-                             "the primary has no HA_BACKUP, or this cluster has no primary: see "
-                             "docs/guide/backup-and-recovery.md");
+                             "HA_BACKUP is not set on the primary, or this cluster has no primary: "
+                             "see docs/guide/backup-and-recovery.md");
     }
     if ((kind == BACKUP_NONE) == (r->job.kind == BACKUP_NONE)) {
-        return kind == BACKUP_NONE
-                   ? reason_refuse(err, REASON_NO_JOB, "no job is running")
-                   : reason_refuse(err,
-                                   REASON_JOB_RUNNING,
-                                   "another job is running; hactl backups cancel ends it");
+        return kind == BACKUP_NONE ? reason_refuse(err, REASON_NO_JOB, "no backup job is running")
+                                   : reason_refuse(err,
+                                                   REASON_JOB_RUNNING,
+                                                   "another job is running; wait for it, or stop "
+                                                   "it with hactl backups cancel");
     }
     if (backup_topic_of(kind) != TOPIC_BACKUP && r->sysid == 0) {
         return reason_refuse(
-            err, REASON_NO_BACKUP, "there is no backup yet; hactl backup makes one");
+            err, REASON_NO_BACKUP, "there is no backup yet; to create one, run: hactl backup");
     }
     begin_job(r, kind);
     return HA_OK;

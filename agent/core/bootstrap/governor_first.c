@@ -87,7 +87,7 @@ governor_choose_first(struct core *core,
                          fx,
                          RULE_DATA_ELSEWHERE,
                          missed->member->address,
-                         "may have data and does not answer");
+                         "might have data, and does not respond");
         return NULL;
     }
     if (d == NULL || !d->is_fresh || d->status->pg.run != PG_RUN_STOPPED) {
@@ -118,7 +118,7 @@ governor_choose_first(struct core *core,
                                     &all[i],
                                     RULE_DATA_ELSEWHERE,
                                     all[i].member->address,
-                                    "has data, the declared primary has none");
+                                    "has data, while the configured primary has none");
             return NULL;
         }
     }

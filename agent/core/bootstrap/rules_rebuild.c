@@ -122,7 +122,7 @@ on_late(struct core *core, struct effect_list *fx, uint8_t from)
         move(core, fx, REBUILD_CUT_OFF);
         machine_excuse(&core->rebuild.machine, AGAIN_MS - CUT_OFF_MS);
     } else if (from == REBUILD_CUT_OFF) {
-        rebuild_make_due(core, fx, "it could not stream for 30 s");
+        rebuild_make_due(core, fx, "it could not replicate for 30 s");
     }
 }
 
@@ -192,27 +192,32 @@ static int
 refusal(const struct core *core, struct err *err)
 {
     if (core->config.kind != MEMBER_DATABASE) {
-        return reason_refuse(err, REASON_NO_DATABASE, "a witness has no data");
+        return reason_refuse(
+            err, REASON_NO_DATABASE, "this member is a witness, which has no database");
     }
     if (core_self(core) == NULL) {
-        return reason_refuse(err, REASON_NO_CLUSTER, "this agent belongs to no cluster yet");
+        return reason_refuse(err, REASON_NO_CLUSTER, "this agent has not joined a cluster yet");
     }
     if (core_is_holder(core) && !core_is_standby_leader(core)) {
         return reason_refuse(
-            err, REASON_IS_PRIMARY, "it is the primary: declare another one first");
+            err,
+            REASON_IS_PRIMARY,
+            "this member is the primary; first move the primary with hactl switchover");
     }
     if (!rebuild_sees_primary(core)) {
         return reason_refuse(err, REASON_NO_PRIMARY, "there is no primary to copy from");
     }
     if (core->state.handover != 0) {
-        return reason_refuse(err, REASON_SWITCHOVER_RUNNING, "a switchover is under way");
+        return reason_refuse(err, REASON_SWITCHOVER_RUNNING, "a switchover is in progress");
     }
     /* One that does not start is being started whenever somebody asks. */
     if ((core->server.op != PG_OP_NONE && core->server.op != PG_OP_START_STANDBY) ||
         core->restart.machine.state != RESTART_NONE || core->survey.token != 0 ||
         (is_due_here(core) && !rebuild_is_put_off(core))) {
         return reason_refuse(
-            err, REASON_OPERATION_RUNNING, "an operation on its PostgreSQL is under way");
+            err,
+            REASON_OPERATION_RUNNING,
+            "another operation on this member's PostgreSQL is in progress; try again later");
     }
     return HA_OK;
 }
@@ -227,11 +232,11 @@ rebuild_on_surveyed(struct core *core, struct effect_list *fx, uint64_t token, c
 
     effect_reply(fx, token, &err);
     if (rc == HA_OK) {
-        rebuild_make_due(core, fx, "an operator asked for it");
+        rebuild_make_due(core, fx, "an administrator requested it");
         core->rebuild.is_wished = true;
         core->rebuild.after = core->now;
         if (core->server.op == PG_OP_START_STANDBY) {
-            effect_pg_kill(core, fx, "its data are to be replaced by a base backup");
+            effect_pg_kill(core, fx, "its data is about to be replaced by a new copy");
         }
     }
 }
@@ -250,7 +255,7 @@ rebuild_ask(struct core *core, struct effect_list *fx, uint8_t rung, const char 
         core_explain(core,
                      fx,
                      RULE_REBUILD_PENDING,
-                     "is tried again soon",
+                     "will be retried soon",
                      core->survey.obstacle[0] == 0 ? why : core->survey.obstacle);
         return false;
     }
@@ -258,7 +263,7 @@ rebuild_ask(struct core *core, struct effect_list *fx, uint8_t rung, const char 
         core_explain(core, fx, RULE_REBUILD_TURN, why);
         return false;
     }
-    core_explain(core, fx, RULE_REBUILD_PENDING, "is being recorded", why);
+    core_explain(core, fx, RULE_REBUILD_PENDING, "is about to start", why);
     (void)put_on_record(core, fx, rung);
     return false;
 }
@@ -477,7 +482,7 @@ rebuild_step(
             (void)survey_allows(core, fx, primary);
         }
     } else if (lacks_sound_source(core, rung)) {
-        core_explain(core, fx, RULE_NO_SOURCE, "a sound primary", why);
+        core_explain(core, fx, RULE_NO_SOURCE, "a primary with undamaged data", why);
         rewind_again_later(core);
     } else if (rung == REBUILD_COPY && waits_for_source(core, primary)) {
         core_explain(core, fx, RULE_NO_SOURCE, "a standby (HA_CLONE_FROM)", why);

@@ -12,7 +12,7 @@ extern const struct machine_table REBUILD_MACHINE;
 void rebuild_make_due(struct core *core, struct effect_list *fx, const char *why);
 void rebuild_is_needless(struct core *core, struct effect_list *fx);
 
-#define REBUILD_WHY_PARTED "its WAL differs from the cluster's within one timeline"
+#define REBUILD_WHY_PARTED "its WAL differs from the cluster's WAL on the same timeline"
 
 /* No history file shows that fork, which lies at `lsn` at the latest. The data never run again. */
 void rebuild_part(struct core *core, struct effect_list *fx, uint64_t lsn, const char *why);

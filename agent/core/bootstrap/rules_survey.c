@@ -116,7 +116,7 @@ uint64_t
 survey_on_done(struct core *core, struct effect_list *fx, int rc, const char *text)
 {
     const uint64_t token = core->survey.token;
-    char before[HA_WHY_MAX];
+    char before[RULE_TEXT_MAX];
 
     core->survey.token = 0;
     move(core,
@@ -137,7 +137,7 @@ survey_on_done(struct core *core, struct effect_list *fx, int rc, const char *te
 static void
 on_late(struct core *core, struct effect_list *fx, uint8_t from)
 {
-    static const char WHY[] = "the source does not answer";
+    static const char WHY[] = "the server to copy from does not respond";
 
     if (from != SURVEY_ASKED) {
         return;

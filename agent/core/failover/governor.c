@@ -36,7 +36,7 @@
 #include "store/state/reign_cause.h"
 #include "store/state/voters.h"
 
-#define MOST_WAL "the primary is gone; this one has the most WAL"
+#define MOST_WAL "the old primary was lost, and this member has the most WAL"
 #define FREEZE_PATIENCE_MS 5000   /* for a standby that answers but cannot disconnect */
 #define FETCH_PATIENCE_MS 30000   /* for a declared member to get what an undeclared one has */
 #define PROOF_PATIENCE_MS 1000    /* for a standby to report the last record of a planned stop */
@@ -50,7 +50,7 @@ pass_over(struct candidate *list, size_t n)
     for (struct candidate *c = list; c < list + n; c++) {
         if (c->is_fresh && c->status->stands_back) {
             c->is_fresh = c->is_behind = false;
-            c->unfit = "nobody can get its WAL";
+            c->unfit = "no standby can copy its WAL";
         }
     }
     return n;
@@ -278,7 +278,7 @@ choose_declared(struct core *core, struct effect_list *fx, const struct candidat
              fx,
              d,
              strcmp(d->member->address, core->state.declaration.primary) == 0
-                 ? "the primary is gone; this one is declared"
+                 ? "the old primary was lost, and this member was chosen to replace it"
                  : MOST_WAL);
 }
 
@@ -324,7 +324,7 @@ choose_synchronous(struct core *core,
                          fx,
                          RULE_DECLARED_UNFIT,
                          to == NULL ? "a standby" : to->member->address,
-                         to == NULL ? "none is fit" : to->unfit);
+                         to == NULL ? "none is eligible" : to->unfit);
         return;
     }
     if (fetches(core, fx, to, source_of_surplus(core, all, to, most))) {
@@ -339,7 +339,10 @@ choose_synchronous(struct core *core,
         return;
     }
     if (loss_of_commits(core, to) != LOSS_NEWEST) {
-        appoint(core, fx, to, "the primary is gone; this one has every acknowledged write");
+        appoint(core,
+                fx,
+                to,
+                "the old primary was lost, and this member has every committed transaction");
     } else if (gate_consent_for(core, to) == CONSENT_FORCE || !copies_are_awaited(core, fx, to)) {
         appoint(core, fx, to, MOST_WAL); /* the guarantee had been set aside */
     }
@@ -368,7 +371,10 @@ choose_unfit(struct core *core, struct effect_list *fx, const struct candidate *
     if (c == NULL || mono_sub(core->now, core->governor.freeze_at) < FREEZE_PATIENCE_MS) {
         governor_explain(core, fx, RULE_NO_STANDBY_FIT);
     } else {
-        appoint(core, fx, c, "no standby is fit; this one gets its data from the other site");
+        appoint(core,
+                fx,
+                c,
+                "no standby is eligible, so this member copies its data from the other site");
     }
 }
 
@@ -480,7 +486,7 @@ governor_fail_over(struct core *core, struct effect_list *fx)
         governor_explain(core,
                          fx,
                          RULE_LAST_RECORD_UNSEEN,
-                         to == NULL          ? "none has reported it"
+                         to == NULL          ? "no standby has confirmed it yet"
                          : to->unfit != NULL ? to->unfit
                                              : to->member->address);
         return;

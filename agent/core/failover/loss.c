@@ -182,7 +182,7 @@ describe(const struct core *core, uint64_t heir, struct loss *out)
     if (out->commits == LOSS_NEWEST) {
         len += (size_t)snprintf(out->text,
                                 sizeof out->text,
-                                "what only %s%s%s has, and no standby received",
+                                "commits on %s%s%s that no standby has received",
                                 first,
                                 later == NULL ? "" : " or ",
                                 later == NULL ? "" : later);
@@ -194,11 +194,12 @@ describe(const struct core *core, uint64_t heir, struct loss *out)
                                 (unsigned long long)out->bytes);
     }
     if (out->slots[0] != 0) {
-        len += (size_t)snprintf(out->text + len,
-                                sizeof out->text - len,
-                                "%sthe logical slots %s, whose consumers must be set up again",
-                                len == 0 ? "" : "; ",
-                                out->slots);
+        len += (size_t)snprintf(
+            out->text + len,
+            sizeof out->text - len,
+            "%sthe logical replication slots %s, whose consumers must be set up again",
+            len == 0 ? "" : "; ",
+            out->slots);
     }
     if (out->has_unlogged_rows) {
         (void)snprintf(

@@ -12,7 +12,7 @@
 
 #include "agent/core/replication/candidate.h"
 
-#define LOSS_WORDS_MAX 352
+#define LOSS_WORDS_MAX 640
 #define LOSS_UNLOGGED "the rows of unlogged tables"
 
 enum loss_commits {

@@ -12,6 +12,7 @@
 #include "agent/core/view/proposer.h"
 #include "agent/core/view/tags.h"
 #include "base/require.h"
+#include "base/text.h"
 #include "store/commands/apply.h"
 
 #define ROUNDS_MAX 16 /* changes of members come first, one in each */
@@ -60,7 +61,7 @@ decide(struct core *copy, struct effect_list *fx, void (*step)(struct core *, st
         } else if (e->type == EFFECT_LOG && e->log.rule != 0 &&
                    (d.proposal == NULL || d.said.rule == 0)) {
             d.said.rule = e->log.rule;
-            (void)snprintf(d.said.text, sizeof d.said.text, "%.159s", e->log.text);
+            (void)text_copy(d.said.text, sizeof d.said.text, e->log.text);
         }
     }
     return d;
@@ -164,18 +165,22 @@ note_risk(const struct core *copy, const struct member *to, struct plan *plan)
                plan->kind != PLAN_FAILOVER && plan->from[0] != 0,
                &loss);
     if (c != NULL && c->lack == LACK_OWN) {
-        add_risk(&loss, "queries that need what the successor lacks", c->status->pg.lacks);
+        add_risk(&loss,
+                 "queries that need something that is missing on the new primary",
+                 c->status->pg.lacks);
     }
     if (c != NULL && c->is_fresh && damage_is_known(&c->status->pg)) {
-        add_risk(&loss, "queries that meet the successor's damaged data", c->status->pg.damage);
+        add_risk(&loss, "queries that read damaged data on the new primary", c->status->pg.damage);
     }
     if (loss.text[0] != 0) {
         memcpy(plan->risk, loss.text, sizeof plan->risk);
     } else if (loss.commits == LOSS_UNACKNOWLEDGED) {
-        (void)snprintf(plan->risk, sizeof plan->risk, "nothing that was acknowledged");
+        (void)snprintf(plan->risk, sizeof plan->risk, "nothing that was committed");
     } else if (plan->kind == PLAN_SWITCHOVER) {
-        (void)snprintf(
-            plan->risk, sizeof plan->risk, "nothing: whatever fails, %s serves again", plan->from);
+        (void)snprintf(plan->risk,
+                       sizeof plan->risk,
+                       "nothing: if a step fails, %s continues as the primary",
+                       plan->from);
     }
 }
 
@@ -191,13 +196,13 @@ note_switchover(const struct core *copy, const struct command *c, struct plan *p
         return;
     }
     plan->kind = PLAN_SWITCHOVER;
-    add(plan, 0, "%s makes a checkpoint; clients are served", plan->from);
-    add(plan, 0, "%s stops cleanly; writes stop here", plan->from);
-    add(plan, 0, "%s shows that it has the last record", to->address);
-    add(plan, 0, "%s is promoted, on a new timeline; writes go on", to->address);
+    add(plan, 0, "%s runs a checkpoint; clients are not affected yet", plan->from);
+    add(plan, 0, "%s shuts down cleanly; writes stop at this point", plan->from);
+    add(plan, 0, "%s confirms that it has received all WAL", to->address);
+    add(plan, 0, "%s is promoted to primary, on a new timeline; writes continue", to->address);
     for (size_t i = 0; i < n; i++) {
         if (list[i].member != to && list[i].is_fresh && list[i].member->kind == MEMBER_DATABASE) {
-            add(plan, 0, "%s follows it", list[i].member->address);
+            add(plan, 0, "%s replicates from the new primary", list[i].member->address);
         }
     }
     plan->outage = "less than a second";
@@ -215,9 +220,9 @@ note_failover(const struct core *copy, const struct command *c, struct plan *pla
     add(plan,
         0,
         s->sysid == 0 ? "%s becomes the first primary"
-                      : "%s is promoted, on a new timeline; writes go on",
+                      : "%s is promoted to primary, on a new timeline; writes continue",
         to == NULL ? "" : to->address);
-    plan->outage = "writes stand still already; they go on within seconds";
+    plan->outage = "writes have already stopped, and continue within seconds";
     note_risk(copy, to, plan);
 }
 
@@ -227,7 +232,7 @@ note_wait(const struct core *copy, const struct decision *last, bool is_news, st
     if (copy->governor.freeze_reign == copy->state.reign) { /* a successor is being chosen */
         plan->from[0] = 0;
     }
-    plan->outage = plan->from[0] != 0 ? "none" : "writes stand still until then";
+    plan->outage = plan->from[0] != 0 ? "none" : "writes stay stopped until the wait is over";
     if (last->said.rule == RULE_DECLARED_IS_PRIMARY) {
         plan->kind = is_news ? PLAN_DECLARATION : PLAN_NOTHING;
         return;
@@ -240,7 +245,7 @@ note_wait(const struct core *copy, const struct decision *last, bool is_news, st
     if (last->said.rule == 0) {
         (void)snprintf(plan->waits.text,
                        sizeof plan->waits.text,
-                       "a switchover is under way, or was called off a moment ago");
+                       "a switchover is in progress, or was canceled a moment ago");
     }
 }
 
@@ -273,7 +278,7 @@ note_request(const struct state *before, const struct state *after, struct plan 
     if (strcmp(before->declaration.primary, after->declaration.primary) != 0) {
         add(plan,
             0,
-            "declaration %llu names %s",
+            "configuration %llu chooses %s as the primary",
             (unsigned long long)after->generation,
             after->declaration.primary);
         return true;

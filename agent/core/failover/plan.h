@@ -15,9 +15,10 @@
 #define HA_CORE_PLAN_H
 
 #include "agent/core/failover/loss.h"
+#include "agent/core/io/rule_limits.h"
 
 #define PLAN_STEPS_MAX 24
-#define PLAN_TEXT_MAX 160
+#define PLAN_TEXT_MAX RULE_TEXT_MAX
 
 enum plan_kind {
     PLAN_NOTHING = 0, /* it is so already */

@@ -90,10 +90,10 @@ why_no_election(const struct cluster *cl)
         return "the primary rejects all clients (rule 620)";
     }
     if (s->is_paused) {
-        return "the cluster is paused (hactl resume)";
+        return "the cluster is paused (to continue, run `hactl resume`)";
     }
     if (s->handover != 0) {
-        return "a switchover is under way";
+        return "a switchover is in progress";
     }
     if (cl->n <= core_majority(cl->core)) {
         return "a failover needs three members, one of which may be a witness";
@@ -102,10 +102,10 @@ why_no_election(const struct cluster *cl)
         n_left += &cl->list[i] != cl->holder && votes(cl->core, &cl->list[i]);
     }
     if (n_left < core_majority(cl->core)) {
-        return "without the primary no majority would be left";
+        return "if the primary failed, the remaining members would not be a majority";
     }
     if (s->settled_generation != s->members_generation || count_servers(cl->core) != cl->n) {
-        return "the members are changing";
+        return "members are being added or removed";
     }
     return NULL;
 }
@@ -132,10 +132,10 @@ why_not_well(const struct cluster *cl, const struct candidate *to)
         const struct candidate *c = &cl->list[i];
 
         if (c->unfit == NULL && c->status->pg.replay != PG_REPLAY_RUNS) {
-            return "a standby that may be chosen does not replay";
+            return "a standby that could be promoted is not replaying WAL";
         }
         if (c->unfit == NULL && c->status->health > HEALTH_WELL) {
-            return "a standby that may be chosen is sick";
+            return "a standby that could be promoted is unhealthy";
         }
         n_followers += c != to && c->is_fresh && !c->status->is_nosync &&
                        candidate_why_held_up(&c->status->pg) == NULL;
@@ -144,22 +144,22 @@ why_not_well(const struct cluster *cl, const struct candidate *to)
         return "the best standby has damaged data";
     }
     if (to->lack == LACK_OWN) {
-        return "the best standby cannot run the whole database";
+        return "the best standby is missing something that the database needs";
     }
     if (!to->status->pg.is_streaming) {
-        return "the best standby does not stream";
+        return "the best standby is not replicating";
     }
     if (state_is_following(s)) {
         return NULL; /* nobody commits here */
     }
     if (s->declaration.sync != SYNC_OFF && !is_guaranteed(cl)) {
-        return "commits do not reach standbys as HA_SYNC says (hactl guarantee)";
+        return "commits are not reaching the standbys as HA_SYNC requires (see `hactl guarantee`)";
     }
     if (sync_needs_standby(s) && n_followers < sync_count_wanted(s)) {
-        return "the successor's commits would wait for more standbys than are left";
+        return "after a failover, too few standbys would be left to confirm commits";
     }
     if (candidate_delaying_commits(cl->core, cl->list, cl->n, to, false) != NULL) {
-        return "the successor's commits would wait for a standby's replay";
+        return "after a failover, commits would wait for a standby to finish replaying WAL";
     }
     return NULL;
 }
@@ -173,7 +173,7 @@ say_causes(const struct cluster *cl, struct readiness *out)
         const bool is_standby = c != cl->holder && c->member->kind == MEMBER_DATABASE;
 
         if (!c->is_fresh) {
-            say(out, "; %s does not answer", name_of(c));
+            say(out, "; %s does not respond", name_of(c));
         } else if (is_standby && c->status->delay_ms == 0 &&
                    candidate_why_held_up(&c->status->pg) != NULL) {
             say(out, "; %s: %s (rule %u)", name_of(c), c->status->why, c->status->rule);
@@ -182,10 +182,10 @@ say_causes(const struct cluster *cl, struct readiness *out)
         } else if (is_standby && c->status->health > HEALTH_WELL) {
             say(out, "; %s: %s", name_of(c), health_text(c->status->health));
         } else if (is_standby && c->lack == LACK_OWN) {
-            say(out, "; %s lacks %s", name_of(c), c->status->pg.lacks);
+            say(out, "; %s is missing %s", name_of(c), c->status->pg.lacks);
         } else if (is_standby && candidate_backlog(&c->status->pg) != 0) {
             say(out,
-                "; %s has %llu MB to replay",
+                "; %s still has %llu MB of WAL to replay",
                 name_of(c),
                 (unsigned long long)(candidate_backlog(&c->status->pg) >> 20));
         }
@@ -201,33 +201,33 @@ say_ready(const struct cluster *cl, const struct candidate *to, struct readiness
     out->is_ready = true;
     out->successor = to->member->id;
     out->is_lossless = is_guaranteed(cl);
-    if (out->needs_operator) {
-        say(out, "after you run hactl switchover, ");
-    }
-    say(out, "%s takes over", name_of(to));
+    say(out,
+        out->needs_operator ? "if the %s fails, run `hactl switchover` to promote %s"
+                            : "if the %s fails, %s takes over automatically",
+        state_is_following(&cl->core->state) ? "standby leader" : "primary",
+        name_of(to));
     if (candidate_backlog(&to->status->pg) != 0) {
         say(out,
-            " after it has replayed %llu MB",
+            " (after replaying %llu MB of WAL)",
             (unsigned long long)(candidate_backlog(&to->status->pg) >> 20));
     }
     if (state_is_following(&cl->core->state)) {
-        say(out, ", as the standby leader");
         return;
     }
     loss_judge(cl->core, to, false, &loss);
     out->lost_bytes = loss.bytes;
     if (!out->is_lossless) {
         say(out,
-            "; the newest writes may be lost (%llu bytes now)",
+            "; the newest writes could be lost (currently %llu bytes)",
             (unsigned long long)out->lost_bytes);
     } else {
-        say(out, loss.text[0] == 0 ? ", nothing lost" : ", no commit lost");
+        say(out, loss.text[0] == 0 ? " without data loss" : " without losing commits");
     }
     if (loss.slots[0] != 0) {
-        say(out, "; it lacks the logical slots %s", loss.slots);
+        say(out, "; a failover would lose the logical replication slots %s", loss.slots);
     }
     if (loss.has_unlogged_rows) {
-        say(out, "; it lacks " LOSS_UNLOGGED);
+        say(out, "; a failover would lose " LOSS_UNLOGGED);
     }
 }
 
@@ -241,12 +241,12 @@ say_sick_primary(const struct cluster *cl, struct readiness *out)
     if (!is_serving(cl) || !health_bars_writes(h->status->health)) {
         return false;
     }
-    say(out, "the primary is sick (%s)", health_text(h->status->health));
+    say(out, "the primary is unhealthy (%s)", health_text(h->status->health));
     if (h->status->health == HEALTH_HUNG) {
-        say(out, "; type: hactl restart %s", name_of(h));
+        say(out, "; to restart it, run: hactl restart %s", name_of(h));
     }
     if (to != NULL && to->is_listed && !cl->core->state.is_paused) {
-        say(out, "; to replace it, type: hactl switchover %s", name_of(to));
+        say(out, "; to move the primary to another member, run: hactl switchover %s", name_of(to));
     }
     return true;
 }

@@ -13,7 +13,8 @@
 
 #include "agent/core/view/view.h"
 
-#define READINESS_TEXT_MAX 400
+/* The reason, and then the name and the rule of each member that has a problem. */
+#define READINESS_TEXT_MAX (RULE_TEXT_MAX + HA_MEMBER_SLOTS * (HA_NAME_MAX + RULE_TEXT_MAX + 16))
 
 struct readiness {
     bool is_ready;

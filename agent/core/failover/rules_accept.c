@@ -15,7 +15,7 @@
 #include "store/state/reign_cause.h"
 #include "store/state/sync.h"
 
-#define LOSS_TEXT_MAX 300 /* with two IPv6 addresses */
+#define LOSS_TEXT_MAX 400 /* with two IPv6 addresses */
 
 /* It is not enough that this member does not hear the holder. Nor does it help to hear one that
  * reaches no majority, or that has no lease while Raft's leader chooses its successor. */
@@ -67,55 +67,57 @@ refusal(const struct core *core, uint32_t timeline, struct err *err)
 {
     if (core_self(core) == NULL || core->state.opened_reign == 0) {
         return reason_refuse(
-            err, REASON_NO_CLUSTER, "this agent knows no cluster with data: use hactl switchover");
+            err,
+            REASON_NO_CLUSTER,
+            "this agent does not know of a cluster that has data; use hactl switchover instead");
     }
     if (core->raft.leader == 0) {
-        return reason_refuse(
-            err,
-            REASON_NO_MAJORITY,
-            "there is no majority: start the other members, or use hactl failover --force first");
+        return reason_refuse(err,
+                             REASON_NO_MAJORITY,
+                             "a majority of the members is not reachable; start the other members, "
+                             "or first run hactl failover --force");
     }
     if (core_self(core)->kind == MEMBER_READER) {
         return reason_refuse(err,
                              REASON_NOT_ELIGIBLE,
-                             "it is a reader: first move it from READER_IPS to REPLICAS_IP, or use "
-                             "hactl members add");
+                             "this member is a reader, which cannot become the primary; first move "
+                             "it from READER_IPS to REPLICAS_IP, or use hactl members add");
     }
     if (core->state.is_paused) {
-        return reason_refuse(err, REASON_PAUSED, "the cluster is paused: hactl resume");
+        return reason_refuse(err, REASON_PAUSED, "the cluster is paused; first run: hactl resume");
     }
     if (core_is_holder(core) || !is_primary_lost(core)) {
         return reason_refuse(
-            err, REASON_PRIMARY_ALIVE, "the primary is not lost: use hactl switchover");
+            err, REASON_PRIMARY_ALIVE, "the primary is not lost; to move it, use hactl switchover");
     }
     if (timeline == 0) {
-        return reason_refuse(err,
-                             REASON_UNUSABLE_DATA,
-                             "this member has no data of this cluster that could be started");
+        return reason_refuse(
+            err, REASON_UNUSABLE_DATA, "this member has no usable copy of this cluster's data");
     }
     if (core->status.is_nofailover) {
-        return reason_refuse(
-            err,
-            REASON_NOT_ELIGIBLE,
-            "its tags or HA_NOFAILOVER keep this member from taking over: see hactl tags");
+        return reason_refuse(err,
+                             REASON_NOT_ELIGIBLE,
+                             "a tag or HA_NOFAILOVER prevents this member from becoming the "
+                             "primary; see hactl tags");
     }
     if (core->server.op != PG_OP_NONE || core_is_stopping(core)) {
-        return reason_refuse(err,
-                             REASON_OPERATION_RUNNING,
-                             "an operation on its PostgreSQL is under way: try again in a moment");
-    }
-    if (is_better_one_here(core, timeline)) {
         return reason_refuse(
             err,
-            REASON_BETTER_CANDIDATE,
-            "a standby on the newest timeline is here and would be rewound: accept that one");
+            REASON_OPERATION_RUNNING,
+            "another operation on this member's PostgreSQL is in progress; try again in a moment");
+    }
+    if (is_better_one_here(core, timeline)) {
+        return reason_refuse(err,
+                             REASON_BETTER_CANDIDATE,
+                             "another standby has newer data (the newest timeline), which would be "
+                             "lost; accept that standby instead");
     }
     if (wrote_on_anothers_timeline(core, timeline)) {
         return reason_refuse(
             err,
             REASON_UNUSABLE_DATA,
-            "it was started as a primary by hand, without a promotion: save its data with "
-            "pg_dump");
+            "this member's PostgreSQL was started manually as a primary, without a promotion, so "
+            "Hawser cannot use its data; save the data with pg_dump");
     }
     return HA_OK;
 }
@@ -144,10 +146,10 @@ describe_loss(const struct core *core, uint32_t timeline, char text[LOSS_TEXT_MA
     const unsigned long long bytes = lost_bytes(core);
     const char *later = loss_unrecorded_writer(core, core->durable.id);
     char amount[48] = "an unknown amount";
-    char more[HA_ADDRESS_MAX + 20] = "";
+    char more[HA_ADDRESS_MAX + 32] = "";
 
     if (later != NULL) {
-        (void)snprintf(more, sizeof more, ", and what %s wrote", later);
+        (void)snprintf(more, sizeof more, ", and anything that %s wrote", later);
     }
     if (bytes != 0) {
         (void)snprintf(amount, sizeof amount, "at least %llu bytes", bytes);
@@ -155,8 +157,8 @@ describe_loss(const struct core *core, uint32_t timeline, char text[LOSS_TEXT_MA
     (void)snprintf(
         text,
         LOSS_TEXT_MAX,
-        "it continues from timeline %u, at least at %X/%X; lost is what it lacks of timeline %u, "
-        "written by %s%s: %s of WAL%s",
+        "the cluster continues from this member's data (timeline %u, position %X/%X or later), and "
+        "loses what this member is missing of timeline %u, written by %s%s: %s of WAL%s",
         timeline,
         (unsigned)(own >> 32),
         (unsigned)own,
@@ -164,7 +166,7 @@ describe_loss(const struct core *core, uint32_t timeline, char text[LOSS_TEXT_MA
         last == NULL ? "the last primary" : last->holder_address,
         more,
         amount,
-        s->sync_count != 0 ? ", also synchronous commits" : "");
+        s->sync_count != 0 ? ", which can include synchronous commits" : "");
 }
 
 static bool
@@ -203,13 +205,12 @@ has_loss_grown(struct core *core, bool is_forced, struct err *err)
     if (!is_forced || before.shown_reign != core->state.reign || bytes <= before.shown_bytes) {
         return false;
     }
-    (void)reason_refuse(
-        err,
-        REASON_LOSS_GROWN,
-        "the loss has grown from %llu to at least %llu bytes of WAL since it was shown; "
-        "to agree to that, repeat the command",
-        (unsigned long long)before.shown_bytes,
-        (unsigned long long)bytes);
+    (void)reason_refuse(err,
+                        REASON_LOSS_GROWN,
+                        "the data loss has grown from %llu to at least %llu bytes of WAL since it "
+                        "was shown to you; to agree to the larger loss, repeat the command",
+                        (unsigned long long)before.shown_bytes,
+                        (unsigned long long)bytes);
     return true;
 }
 
@@ -225,7 +226,8 @@ accept_on_request(struct core *core, struct effect_list *fx, const struct event 
         has_loss_grown(core, event->request.is_forced, &err)) {
         effect_reply(fx, event->request.token, &err);
     } else if (!event->request.is_forced) {
-        (void)reason_refuse(&err, REASON_NEEDS_FORCE, "add --force, and %s", loss);
+        (void)reason_refuse(
+            &err, REASON_NEEDS_FORCE, "nothing was changed. If you add --force, %s", loss);
         err_add_part(&err, 0, loss);
         effect_reply(fx, event->request.token, &err);
     } else if (propose(core, fx, timeline, event->request.who, event->request.token)) {
@@ -235,7 +237,7 @@ accept_on_request(struct core *core, struct effect_list *fx, const struct event 
                           event->request.token,
                           HA_EREFUSED,
                           REASON_BUSY,
-                          "another change is under way: try again in a moment");
+                          "another change is in progress; try again in a moment");
     }
 }
 

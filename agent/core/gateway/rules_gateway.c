@@ -346,7 +346,7 @@ gateway_on_list(struct core *core, struct effect_list *fx, const struct gateway_
     }
     memcpy(core->gateways.at, kept, sizeof kept);
     core->gateways.n = list->n;
-    effect_log(fx, LOG_LEVEL_INFO, 0, "gateways", "%u gateways are known", list->n);
+    effect_log(fx, LOG_LEVEL_INFO, 0, "gateways", "number of known gateways: %u", list->n);
 }
 
 /* Another leads: what is under way ends in the middle, and what was seen is of yesterday. */

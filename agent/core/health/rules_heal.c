@@ -128,7 +128,7 @@ heal_step(struct core *core, struct effect_list *fx)
         h->is_due = true;
         h->failures = core->rebuild.failures;
         effect_log_rule(fx, "heal", RULE_HEALING);
-        rebuild_make_due(core, fx, "its data are damaged");
+        rebuild_make_due(core, fx, "its data is damaged");
     }
 }
 

@@ -220,9 +220,10 @@ scrub_on_request(struct core *core, struct effect_list *fx, const struct event *
     struct err err = {.text = "done"};
 
     if (core->config.kind != MEMBER_DATABASE) {
-        (void)reason_refuse(&err, REASON_NO_DATABASE, "a witness has no data");
+        (void)reason_refuse(
+            &err, REASON_NO_DATABASE, "this member is a witness, which has no database");
     } else if (core_self(core) == NULL) {
-        (void)reason_refuse(&err, REASON_NO_CLUSTER, "this agent belongs to no cluster yet");
+        (void)reason_refuse(&err, REASON_NO_CLUSTER, "this agent has not joined a cluster yet");
     } else {
         s->is_asked = event->request.type != REQUEST_SCRUB_CANCEL;
         s->removes_orphans = event->request.type == REQUEST_SCRUB_ORPHANS;

@@ -39,7 +39,7 @@ void
 rules_health(struct core *core, struct effect_list *fx)
 {
     const uint8_t before = core->sick.verdict;
-    char why[HA_WHY_MAX];
+    char why[RULE_CAUSE_MAX];
 
     if (core->sick.is_leaving && core->sick.left_reign != core->state.reign) {
         core->sick.left_reign = core->state.reign;
@@ -64,9 +64,9 @@ rules_health(struct core *core, struct effect_list *fx)
     }
     health_why(&core->health, core->sick.verdict, core->now, why, sizeof why);
     if (is_sick(core->sick.verdict)) {
-        effect_log(fx, LOG_LEVEL_ERROR, RULE_SICK, "sick", "PostgreSQL is sick: %s", why);
+        effect_log(fx, LOG_LEVEL_ERROR, RULE_SICK, "sick", "PostgreSQL is unhealthy: %s", why);
     } else if (core->sick.verdict == HEALTH_WELL) {
-        effect_log(fx, LOG_LEVEL_INFO, RULE_SICK, "recovered", "PostgreSQL is well again");
+        effect_log(fx, LOG_LEVEL_INFO, RULE_SICK, "recovered", "PostgreSQL is healthy again");
     }
 }
 
@@ -113,10 +113,10 @@ reason_to_stay_unreachable(const struct core *core)
     }
     if (!is_heir_declared(core) &&
         (s->declaration.failover != FAILOVER_AUTO || !core_fails_over_on_crash(core))) {
-        return "the policy allows no automatic failover";
+        return "HA_FAILOVER or HA_ON_CRASH does not allow an automatic failover";
     }
     if (!is_heir_declared(core) && core->sick.unreachable_reign != 0) {
-        return "nobody can take over";
+        return "no standby can take over";
     }
     return find_heir(core) != NULL ? NULL : "a failover would lose commits";
 }
@@ -126,7 +126,7 @@ static const char *
 reason_to_stay(const struct core *core)
 {
     if (core->sick.verdict == HEALTH_DISK_SILENT) {
-        return "it still commits";
+        return "commits still succeed";
     }
     if (core->sick.verdict == HEALTH_UNREACHABLE) {
         return reason_to_stay_unreachable(core);
@@ -135,20 +135,20 @@ reason_to_stay(const struct core *core)
         return NULL;
     }
     if (core->state.declaration.failover != FAILOVER_AUTO) {
-        return "HA_FAILOVER=declared allows no automatic failover";
+        return "HA_FAILOVER=declared does not allow an automatic failover";
     }
     if (core->state.is_paused) {
         return "the cluster is paused";
     }
     if (!core_fails_over_on_crash(core)) {
-        return "HA_ON_CRASH=restart allows no failover";
+        return "HA_ON_CRASH=restart does not allow a failover";
     }
     /* Standbys repeat whatever a statement writes. A switchover that has begun goes on. */
     if (core->sick.verdict == HEALTH_DISK_LOW && !core->health.host.has_no_inodes &&
         core->state.handover == 0 && !room_is_elsewhere(core)) {
-        return "no standby has clearly more room";
+        return "no standby has significantly more free disk space";
     }
-    return core_has_successor(core) ? NULL : "nobody can take over";
+    return core_has_successor(core) ? NULL : "no standby can take over";
 }
 
 /* Damaged data serve on until a sound standby can take over without a loss. A switchover that has
@@ -168,7 +168,7 @@ bool
 sick_holder_step(struct core *core, struct effect_list *fx)
 {
     const char *stays = reason_to_stay(core);
-    char why[HA_WHY_MAX];
+    char why[RULE_CAUSE_MAX];
 
     REQUIRE(core_is_holder(core), "only the holder steps down for an illness");
     core->sick.is_leaving = false;
@@ -185,7 +185,7 @@ sick_holder_step(struct core *core, struct effect_list *fx)
     }
     health_why(&core->health, core->sick.verdict, core->now, why, sizeof why);
     if (stays != NULL || !is_reason_to_leave(core->sick.verdict)) {
-        core_explain(core, fx, RULE_SICK, why, stays == NULL ? "it stays" : stays);
+        core_explain(core, fx, RULE_SICK, why, stays == NULL ? "it remains the primary" : stays);
         return true;
     }
     if (core->sick.verdict == HEALTH_DISK_LOW) {

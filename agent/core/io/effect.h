@@ -91,7 +91,7 @@ struct effect {
             /* START_STANDBY: `timeline` as well where it is to be promoted, else 0 */
         } pg;
         struct {
-            char why[HA_WHY_MAX];
+            char why[RULE_TEXT_MAX];
         } pg_kill;
         struct {
             bool is_on;
@@ -129,7 +129,7 @@ struct effect {
             int rc;
             uint8_t reason;       /* enum reason; 0 with HA_OK */
             struct err_part loss; /* of REASON_NEEDS_FORCE */
-            char text[340];
+            char text[HA_ERR_TEXT_MAX];
         } reply;
         struct {
             char address[HA_ADDRESS_MAX];
@@ -140,13 +140,13 @@ struct effect {
             uint8_t level;     /* enum log_level */
             uint16_t rule;     /* 0 = none */
             const char *event; /* a constant snake_case word */
-            char text[340];
+            char text[HA_ERR_TEXT_MAX];
         } log;
         struct {
             int status;
             bool is_again; /* begin anew at once, in the same process: see durable.c */
             uint8_t major; /* and with the programs of this PostgreSQL; 0 = as before */
-            char why[240];
+            char why[HA_ERR_TEXT_MAX];
         } exit;
     };
 };

@@ -156,11 +156,11 @@ why_hung(const struct health *h, struct mono now, char *out, size_t size)
     const long long session_s = mono_sub(now, h->session_at) / 1000;
 
     if (h->host.is_postmaster_stopped) {
-        (void)snprintf(out, size, "its postmaster is stopped by a signal");
+        (void)snprintf(out, size, "its main process (postmaster) was suspended by a signal");
     } else if (done_s >= session_s || h->tried_new_at.ms == 0) {
-        (void)snprintf(out, size, "it has answered no commit for %lld s", done_s);
+        (void)snprintf(out, size, "it has not completed a test commit for %lld s", done_s);
     } else {
-        (void)snprintf(out, size, "it has answered no new session for %lld s", session_s);
+        (void)snprintf(out, size, "it has not responded to a new connection for %lld s", session_s);
     }
 }
 
@@ -171,8 +171,10 @@ why_disk_low(const struct health *h, char *out, size_t size)
         (void)snprintf(out, size, "its disk has no inodes left");
         return;
     }
-    (void)snprintf(
-        out, size, "its disk has %llu MB left", (unsigned long long)(h->host.free_bytes >> 20));
+    (void)snprintf(out,
+                   size,
+                   "its disk has only %llu MB free",
+                   (unsigned long long)(h->host.free_bytes >> 20));
 }
 
 void
@@ -192,10 +194,10 @@ health_why(const struct health *h, uint8_t verdict, struct mono now, char *out, 
         why_disk_low(h, out, size);
         break;
     case HEALTH_DISK_SILENT:
-        (void)snprintf(out, size, "its file system does not answer");
+        (void)snprintf(out, size, "its file system does not respond");
         break;
     case HEALTH_UNREACHABLE:
-        (void)snprintf(out, size, "no standby gets its WAL");
+        (void)snprintf(out, size, "no standby can replicate from it");
         break;
     case HEALTH_UNKNOWN:
     case HEALTH_WELL:

@@ -22,11 +22,13 @@
 #include "agent/core/io/health.h"
 #include "agent/core/io/mile_facts.h"
 #include "agent/core/io/pg_facts.h"
+#include "agent/core/io/rule_limits.h"
 #include "base/death.h"
 #include "base/err.h"
 #include "store/state/state.h"
 
-#define MESSAGE_BYTES_MAX 2048 /* MESSAGE_MILE_PIECE takes the bytes of its WAL more */
+/* The size of a sender's buffer. Receivers accept up to PEER_MESSAGE_MAX. */
+#define MESSAGE_BYTES_MAX 4096 /* MESSAGE_MILE_PIECE takes the bytes of its WAL more */
 #define MESSAGE_VERSION_MAX 24 /* the text of a program's version, with its NUL */
 
 /* Numbers on the wire: they equal enum peer_type's of the same name. */

@@ -102,7 +102,7 @@ struct pg_unarchived {
 
 #define PG_PENDING_MAX 64
 #define PG_FATAL_MAX 120
-#define PG_REFUSAL_MAX 69 /* what the text of its rule has room for */
+#define PG_REFUSAL_MAX 160 /* at most RULE_CAUSE_MAX */
 
 /* What is wrong with the settings of a server; of several, the first one here. */
 enum pg_settings_fault {

@@ -13,6 +13,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "agent/core/io/rule_limits.h"
+
 #define RULE(name, number, level, text, to_do) name = (number),
 enum rule {
     RULE_NONE = 0,

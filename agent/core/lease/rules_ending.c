@@ -75,13 +75,14 @@ rules_ending(struct core *core, struct effect_list *fx)
     }
     core->ending.is_stuck = is_overdue(core);
     if (core->ending.is_stuck && !was_stuck) {
-        effect_log(fx,
-                   LOG_LEVEL_ERROR,
-                   RULE_KILL_HANGS,
-                   "no_end",
-                   "PostgreSQL was killed but does not exit: it waits in the kernel, probably for "
-                   "a disk that does not answer. No lease is requested until it is gone. Check "
-                   "this node's disks; if they are well, restart the machine");
+        effect_log(
+            fx,
+            LOG_LEVEL_ERROR,
+            RULE_KILL_HANGS,
+            "no_end",
+            "PostgreSQL was killed but does not exit: it is blocked in the kernel, probably by a "
+            "disk that does not respond. This member cannot accept writes until the process is "
+            "gone. Check this machine's disks; if they are healthy, restart the machine");
     }
 }
 

@@ -37,18 +37,20 @@ rules_fence(struct core *core, struct effect_list *fx)
     const bool is_promoting = core->server.op == PG_OP_PROMOTE;
 
     if (!core->server.is_killing && state_is_following(&core->state) && may_take_writes(core)) {
-        effect_pg_kill(core, fx, "running as a primary in a cluster that follows another one");
+        effect_pg_kill(
+            core, fx, "it is running as a primary, but this cluster is a standby of another site");
         return;
     }
     if (core->server.is_killing || core_has_lease(core) || core_is_in_lapse(core)) {
         return;
     }
     if (may_take_writes(core) || is_promoting) {
-        effect_pg_kill(core,
-                       fx,
-                       core_is_holder(core)
-                           ? "the lease ran out"
-                           : "running as a primary without being the current holder");
+        effect_pg_kill(
+            core,
+            fx,
+            core_is_holder(core)
+                ? "its permission to accept writes (the lease) expired"
+                : "it is running as a primary, but is not the cluster's current primary");
         ENSURE(core->server.is_killing,
                "S1: a member that could acknowledge without a lease is killed");
     }

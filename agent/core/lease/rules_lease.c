@@ -107,16 +107,15 @@ lease_on_death(struct core *core, struct effect_list *fx, const struct death_sea
         return;
     }
     peer_note_death(core, holder->address);
-    effect_log(
-        fx,
-        LOG_LEVEL_WARN,
-        0,
-        "death_certificate",
-        "the agent of %s and its PostgreSQL are dead; the promise for reign %llu had %lld ms "
-        "left",
-        holder->address,
-        (unsigned long long)core->promise.reign,
-        (long long)left_ms);
+    effect_log(fx,
+               LOG_LEVEL_WARN,
+               0,
+               "death_certificate",
+               "the agent and PostgreSQL on %s are confirmed dead, so a failover need not wait for "
+               "their lease (reign %llu, %lld ms left)",
+               holder->address,
+               (unsigned long long)core->promise.reign,
+               (long long)left_ms);
 }
 
 /* ---- holder ---- */

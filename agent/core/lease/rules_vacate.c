@@ -64,7 +64,7 @@ vacate_begin(struct core *core, struct effect_list *fx, uint64_t final_lsn, cons
     REQUIRE(core_is_holder(core), "INV-5: only its holder gives a reign back");
     REQUIRE(core->server.op != PG_OP_START_PRIMARY && core->server.op != PG_OP_PROMOTE,
             "INV-5: no PostgreSQL is about to run as the primary of it");
-    effect_log(fx, LOG_LEVEL_WARN, 0, "step_down", "stepping down: %s", why);
+    effect_log(fx, LOG_LEVEL_WARN, 0, "step_down", "stepping down as the primary: %s", why);
     begin(core, final_lsn, why);
     move(core, fx, VACATE_DISK);
     durable_release(core, core->state.reign);
@@ -171,7 +171,7 @@ rules_vacate(struct core *core, struct effect_list *fx)
         return;
     }
     if (core->vacate.reign != s->reign) { /* released before a restart of this agent */
-        begin(core, 0, "released before a restart");
+        begin(core, 0, "it stepped down before its agent restarted");
         move(core, fx, VACATE_DISK);
     }
     if (core->vacate.machine.state != VACATE_LOG) {

@@ -311,7 +311,8 @@ propose_change(
                         "member_turn",
                         RULE_TURNING_MEMBER,
                         address,
-                        kind == MEMBER_READER ? "reader" : "voter");
+                        kind == MEMBER_READER ? "reader (a standby without a vote)"
+                                              : "voting member");
     }
 }
 

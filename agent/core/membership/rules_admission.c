@@ -140,7 +140,8 @@ expel_fault(const struct core *core, const char *address, struct err *err)
     return rc == HA_OK && n_here < core_majority(core)
                ? reason_refuse(err,
                                REASON_NO_MAJORITY,
-                               "no majority answers without it: start the other members first")
+                               "without that member, the reachable members would not be a "
+                               "majority; start the other members first")
                : rc;
 }
 
@@ -153,10 +154,13 @@ admission_on_request(struct core *core, struct effect_list *fx, const struct eve
     if (event->request.type == REQUEST_EXPEL) {
         (void)expel_fault(core, address, &err);
     } else if (!admission_is_expelled(&core->state, address)) {
-        (void)reason_refuse(&err, REASON_NOT_EXPELLED, "it is not expelled");
+        (void)reason_refuse(&err, REASON_NOT_EXPELLED, "that address is not expelled");
     }
     if (err.code == HA_OK && strcmp(address, core->config.address) == 0) {
-        (void)reason_refuse(&err, REASON_ASK_ANOTHER, "ask the agent of another member");
+        (void)reason_refuse(&err,
+                            REASON_ASK_ANOTHER,
+                            "a member cannot expel or readmit itself; send the command to the "
+                            "agent of another member");
     }
     if (err.code == HA_OK) {
         proposer_on_request(core, fx, event);

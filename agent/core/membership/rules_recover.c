@@ -108,7 +108,7 @@ check_member(const struct core *core,
         return is_named(event, who)
                    ? reason_refuse(err,
                                    REASON_MEMBER_ALIVE,
-                                   "%s is named dead, but is the member that was asked",
+                                   "%s is listed in --dead, but is the member that would continue",
                                    who)
                    : HA_OK;
     }
@@ -117,24 +117,29 @@ check_member(const struct core *core,
             return HA_OK;
         }
         return peer_is_fresh(core, p)
-                   ? reason_refuse(err, REASON_MEMBER_ALIVE, "%s is named dead, but is alive", who)
+                   ? reason_refuse(err,
+                                   REASON_MEMBER_ALIVE,
+                                   "%s is listed in --dead, but is still running",
+                                   who)
                    : reason_refuse(
                          err,
                          REASON_TOO_EARLY,
-                         "%s spoke a moment ago: if it is dead, try again in a few seconds",
+                         "%s was reachable a moment ago; if it is dead, try again in a few seconds",
                          who);
     }
     if (!is_it || !peer_is_fresh(core, p)) {
-        return member_votes(m)
-                   ? reason_refuse(
-                         err, REASON_MEMBER_SILENT, "%s does not answer and is not named dead", who)
-                   : HA_OK;
+        return member_votes(m) ? reason_refuse(err,
+                                               REASON_MEMBER_SILENT,
+                                               "%s does not respond; start it, or list it in "
+                                               "--dead if it is permanently lost",
+                                               who)
+                               : HA_OK;
     }
     return p->status.raft_applied > core->state_index
                ? reason_refuse(err,
                                REASON_BETTER_CANDIDATE,
-                               "%s has a newer log: force that one; if it is no member any more, "
-                               "stop it and name it dead",
+                               "%s has a newer cluster state, so force that member instead; if it "
+                               "is no longer a member, stop it and list it in --dead",
                                who)
                : HA_OK;
 }
@@ -155,32 +160,36 @@ refusal(const struct core *core, const struct event *event, struct err *err)
     const bool is_failover = event->request.is_failover;
 
     if (core_self(core) == NULL || core->durable.id == 0) {
-        return reason_refuse(err, REASON_NO_CLUSTER, "this agent belongs to no cluster");
+        return reason_refuse(err, REASON_NO_CLUSTER, "this agent has not joined a cluster");
     }
     if (core->durable.is_recovering || core_is_stopping(core)) {
-        return reason_refuse(
-            err, REASON_OPERATION_RUNNING, "it is being forced or stopped already");
+        return reason_refuse(err,
+                             REASON_OPERATION_RUNNING,
+                             "this member is already in a forced recovery, or is stopping");
     }
     if (core->raft.leader != 0 && !core_lacks_grants(core)) {
-        return reason_refuse(
-            err, REASON_MAJORITY_ALIVE, "a majority is here: use a declaration instead");
+        return reason_refuse(err,
+                             REASON_MAJORITY_ALIVE,
+                             "a majority of the members is reachable, so no forced recovery is "
+                             "needed; to choose a primary, use hactl switchover");
     }
     if (mono_sub(core->now, core->started_at) < silent_ms(core)) {
         return reason_refuse(
-            err, REASON_TOO_EARLY, "this agent started a moment ago: try again in a few seconds");
+            err, REASON_TOO_EARLY, "this agent has only just started; try again in a few seconds");
     }
     if (is_failover && core->config.kind != MEMBER_DATABASE) {
         return reason_refuse(err, REASON_NO_DATABASE, "a witness cannot be the primary");
     }
     if (is_failover && !declaration_lists_database(&s->declaration, core->config.address)) {
-        return reason_refuse(
-            err, REASON_NOT_ELIGIBLE, "this member is not declared, or as a witness");
+        return reason_refuse(err,
+                             REASON_NOT_ELIGIBLE,
+                             "this member is not in the member list, or is listed as a witness");
     }
     if (is_failover && recover_lacks_data(s, &core->pg)) {
         return reason_refuse(err,
                              REASON_UNUSABLE_DATA,
-                             "this member has no whole copy of the data: start a member that has "
-                             "one, or restore a backup");
+                             "this member has no complete copy of the data; start a member that "
+                             "has one, or restore a backup");
     }
     for (const struct member *m = s->members; m < s->members + HA_MEMBER_SLOTS; m++) {
         if (member_is_current(m) && check_member(core, event, m, err) != HA_OK) {
@@ -196,14 +205,17 @@ refusal(const struct core *core, const struct event *event, struct err *err)
     if (!do_enough_others_live(core)) {
         return HA_OK;
     }
-    return reason_refuse(err,
-                         REASON_MAJORITY_ALIVE,
-                         "%s",
-                         core_self(core)->kind == MEMBER_READER
-                             ? "voters answer: use one of them, or stop them and name them dead"
-                         : !member_is_current(core_self(core))
-                             ? "this member is being removed: use one that stays"
-                             : "a majority answers: wait for its election, then use a declaration");
+    return reason_refuse(
+        err,
+        REASON_MAJORITY_ALIVE,
+        "%s",
+        core_self(core)->kind == MEMBER_READER
+            ? "this member is a reader, and voting members are reachable; use one of them, or stop "
+              "them and list them in --dead"
+        : !member_is_current(core_self(core))
+            ? "this member is being removed; use a member that stays in the cluster"
+            : "a majority of the members is reachable, so no forced recovery is needed; wait a few "
+              "seconds, then choose a primary with hactl switchover");
 }
 
 /* Newer than every one of before; two that are forced apart are ordered by chance. */
@@ -259,8 +271,8 @@ answer_forced(struct core *core, struct effect_list *fx)
                fx,
                HA_EREFUSED,
                REASON_NOT_ELIGIBLE,
-               "this member goes on alone, but its log had a list of members without it: "
-               "declare it as a member and as the primary");
+               "this member continues alone, but the recorded member list does not include it; "
+               "configure it as a member and as the primary");
     } else {
         finish(core, fx, HA_OK, REASON_NONE, "done");
     }
@@ -329,7 +341,11 @@ recover_outlived(struct core *core, struct effect_list *fx, const char *by)
         return;
     }
     core_explain(core, fx, RULE_LEFT_OUT_OF_RECOVERY, by);
-    finish(core, fx, HA_EREFUSED, REASON_FORCED_ELSEWHERE, "another member was forced before");
+    finish(core,
+           fx,
+           HA_EREFUSED,
+           REASON_FORCED_ELSEWHERE,
+           "a forced recovery has already been done on another member");
     removed_forget(core);
     durable_set_must_copy(core, true);
     ENSURE(!core_is_holder(core), "S1: a member that was left out has no lease from this step on");

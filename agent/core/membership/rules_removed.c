@@ -79,13 +79,14 @@ refuse_anothers_disk(struct core *core, struct effect_list *fx)
 
     if (self != NULL && strcmp(self->address, core->config.address) != 0 &&
         declaration_lists(&core->config.declaration, self->address)) {
-        effect_exit(core,
-                    fx,
-                    1,
-                    "HA_STATE_DIR is that of %s, and this is %s: correct NODE_IP; or, if this "
-                    "machine was copied from that one, empty HA_STATE_DIR",
-                    self->address,
-                    core->config.address);
+        effect_exit(
+            core,
+            fx,
+            1,
+            "HA_STATE_DIR belongs to the member %s, but this machine's address is %s. Correct "
+            "NODE_IP, or empty HA_STATE_DIR if this machine is a copy of that member",
+            self->address,
+            core->config.address);
     }
 }
 

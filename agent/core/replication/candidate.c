@@ -34,13 +34,13 @@ unfit(const struct core *core, const struct candidate *c)
     const struct state *s = &core->state;
 
     if (c->member->kind == MEMBER_READER) {
-        return "a reader has no vote";
+        return "it is a reader, which has no vote";
     }
     if (c->member->kind != MEMBER_DATABASE) {
-        return "a witness has no database";
+        return "it is a witness, which has no database";
     }
     if (!c->is_fresh) {
-        return "it does not answer";
+        return "it does not respond";
     }
     if (c->status->is_nofailover) {
         return tags_why_no_failover(c->status);
@@ -49,16 +49,16 @@ unfit(const struct core *core, const struct candidate *c)
         return "it is being stopped";
     }
     if (c->status->pg.run != PG_RUN_UP) {
-        return "its PostgreSQL does not run";
+        return "its PostgreSQL is not running";
     }
     if (health_bars_writes(c->status->health)) {
-        return "its PostgreSQL is sick";
+        return "its PostgreSQL is unhealthy";
     }
     if (!c->status->pg.is_in_recovery) {
-        return "its PostgreSQL is not in recovery";
+        return "its PostgreSQL is not running as a standby";
     }
     if (s->sysid != 0 && c->status->pg.sysid != s->sysid) {
-        return "its data belong to another cluster";
+        return "its data belongs to another cluster";
     }
     if (c->status->pg.timeline != s->timeline) {
         return OTHER_TIMELINE;
@@ -122,7 +122,7 @@ candidates_list_successors(const struct core *core, struct candidate out[HA_MEMB
 
     for (struct candidate *c = out; c < out + n && !core->state.is_vacant; c++) {
         if (c->member->id == core->state.holder && c->unfit == NULL) {
-            c->unfit = "it holds the reign";
+            c->unfit = "it is the current primary";
         }
     }
     return n;
@@ -161,16 +161,16 @@ const char *
 candidate_why_held_up(const struct pg_facts *pg)
 {
     static const char *const WHY[PG_REPLAY_COUNT] = {
-        [PG_REPLAY_PAUSED] = "its replay is paused",
-        [PG_REPLAY_DELAYED] = "its replay is delayed",
-        [PG_REPLAY_BLOCKED] = "its replay waits for a query",
-        [PG_REPLAY_UNCLEAR] = "its replay stands still",
+        [PG_REPLAY_PAUSED] = "its WAL replay is paused",
+        [PG_REPLAY_DELAYED] = "its WAL replay is delayed",
+        [PG_REPLAY_BLOCKED] = "its WAL replay is blocked by a query",
+        [PG_REPLAY_UNCLEAR] = "its WAL replay is stalled",
     };
 
     if (pg->replay != PG_REPLAY_RUNS) {
         return WHY[pg->replay < PG_REPLAY_COUNT ? pg->replay : PG_REPLAY_UNCLEAR];
     }
-    return pg->run == PG_RUN_UP && pg->is_streaming ? NULL : "it does not stream";
+    return pg->run == PG_RUN_UP && pg->is_streaming ? NULL : "it is not replicating";
 }
 
 /* A switchover stops the primary until the successor has replayed everything: a standby that is far
@@ -186,16 +186,16 @@ candidate_why_not_close(const struct core *core,
         return why;
     }
     if (c->status->health > HEALTH_WELL) {
-        return "it is sick";
+        return "it is unhealthy";
     }
     if (damage_bars_switchover(core, c->status)) {
-        return "damaged data; needs switchover --force";
+        return "its data is damaged, so a switchover to it needs --force";
     }
     const bool is_close =
         holder != NULL && holder->is_fresh &&
         holder->status->pg.lsn <= c->status->pg.replay_lsn + max_lag_or_default(core);
 
-    return is_close ? NULL : "it lags";
+    return is_close ? NULL : "it is too far behind the primary";
 }
 
 static bool

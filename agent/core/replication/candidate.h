@@ -100,7 +100,8 @@ bool candidate_has_more(const struct pg_facts *a, const struct pg_facts *b);
 
 /* It is heard, but knows no leader or another one, and so never learns of an election. */
 bool candidate_misses_leader(const struct core *core, const struct candidate *c);
-#define CANDIDATE_MISSES_LEADER "it does not hear Raft's leader"
+#define CANDIDATE_MISSES_LEADER                                                                    \
+    "it cannot reach the agent that coordinates the cluster (the Raft leader)"
 
 /* A standby that answers, runs, and has WAL of the newest recorded timeline to send. */
 bool candidate_can_send(const struct core *core, const struct candidate *c);

@@ -90,7 +90,7 @@ judge_older(const struct state *s, const struct pg_facts *pg, bool was_primary, 
             *why = "it has WAL beyond the point where the new timeline began";
             return left(pg, false);
         }
-        *why = "a standby of an older timeline";
+        *why = "it was a standby on an older timeline";
         return REJOIN_STREAM;
     }
     if (!pg->is_shut_down) {
@@ -113,7 +113,7 @@ rejoin_judge(const struct state *s, const struct pg_facts *pg, const char *self,
 
     *why = "";
     if (pg->data == PG_DATA_DAMAGED) {
-        *why = "the data directory holds files, but no control file that can be read";
+        *why = "the data directory contains files, but no readable control file";
         return REJOIN_DAMAGED;
     }
     if (pg->data == PG_DATA_TORN && pg->sysid == 0) {
@@ -133,25 +133,25 @@ rejoin_judge(const struct state *s, const struct pg_facts *pg, const char *self,
         return REJOIN_CLONE;
     }
     if (pg->control_timeline == 0) {
-        *why = "its control file was not read yet";
+        *why = "its control file has not been read yet";
         return REJOIN_WAIT;
     }
     if (!rejoin_is_of_ledger(s, pg->control_timeline, pg->lineage)) {
-        *why = "its timeline is not one of the cluster's";
+        *why = "its timeline is not part of the cluster's history";
         return left(pg, was_primary);
     }
     if (rejoin_was_started_by_hand(s, pg, self)) {
-        *why = "it was a primary on a timeline that another member recorded";
+        *why = "it ran as a primary on a timeline that belongs to another member";
         return REJOIN_CLONE;
     }
     if (rejoin_was_reset(s, pg)) {
-        *why = "pg_resetwal has run on its data";
+        *why = "pg_resetwal was run on its data";
         return REJOIN_CLONE;
     }
     if (pg->control_timeline < s->timeline) {
         return judge_older(s, pg, was_primary, why);
     }
-    *why = "on the cluster's timeline";
+    *why = "it is on the cluster's current timeline";
     return REJOIN_STREAM;
 }
 

@@ -201,7 +201,7 @@ tell(struct core *core, struct effect_list *fx, const struct sync_rule *rule)
                LOG_LEVEL_INFO,
                0,
                "sync_rule",
-               "as a primary PostgreSQL waits for %u of %u members",
+               "when this member is the primary, each commit waits for %u of %u standbys",
                told->count,
                told->n);
 }
@@ -521,21 +521,25 @@ say_phase(struct core *core, struct effect_list *fx)
         const char *text;
     } SAY[SYNC_PHASE_COUNT] = {
         [SYNC_PHASE_NONE] = {LOG_LEVEL_INFO, "commits do not wait for standbys"},
-        [SYNC_PHASE_HELD] = {LOG_LEVEL_INFO, "each commit is on as many standbys as configured"},
+        [SYNC_PHASE_HELD] = {LOG_LEVEL_INFO,
+                             "each commit is stored on as many standbys as configured"},
         [SYNC_PHASE_LESS] = {LOG_LEVEL_WARN,
-                             "fewer standbys than configured are here; commits wait for those"},
+                             "fewer standbys than configured are available; commits wait only for "
+                             "the available ones"},
         [SYNC_PHASE_CHANGING] = {LOG_LEVEL_INFO, "the synchronous standbys are changing"},
-        [SYNC_PHASE_WAITING] = {LOG_LEVEL_WARN, "too few standbys stream or replay: commits wait"},
+        [SYNC_PHASE_WAITING] =
+            {LOG_LEVEL_WARN,
+             "commits wait, because too few standbys are receiving or replaying WAL"},
         [SYNC_PHASE_ALONE] = {LOG_LEVEL_ERROR,
-                              "no standby is left: commits are ASYNCHRONOUS, a failover would lose "
-                              "them"},
-        [SYNC_PHASE_FOREIGN] = {LOG_LEVEL_ERROR,
-                                "synchronous_standby_names was changed by somebody else: the "
-                                "guarantee does not hold until it is put back and standbys have "
-                                "what was acknowledged meanwhile"},
+                              "no standby is available, so commits are ASYNCHRONOUS, and a "
+                              "failover would lose them"},
+        [SYNC_PHASE_FOREIGN] =
+            {LOG_LEVEL_ERROR,
+             "synchronous_standby_names was changed outside Hawser; a failover could lose commits "
+             "until the setting is restored and the standbys have caught up"},
         [SYNC_PHASE_UNASKED] = {LOG_LEVEL_ERROR,
-                                "synchronous_commit of the whole server waits for no standby's "
-                                "disk: the guarantee does not hold"},
+                                "the server-wide value of synchronous_commit does not wait for a "
+                                "standby to store commits, so a failover could lose them"},
     };
     uint8_t phase;
 
@@ -597,7 +601,8 @@ rules_sync(struct core *core, struct effect_list *fx)
         ENSURE(core->state.sync_epoch != core->sync.asked_epoch + 1,
                "INV-9: no election can miss what this server acknowledges");
         /* Not by a word of this member: the next start of the server goes by the record. */
-        effect_pg_kill(core, fx, "another program recorded that more members have its writes");
+        effect_pg_kill(
+            core, fx, "the recorded synchronous standbys no longer match those that it waits for");
         return;
     }
     if (!core_has_lease(core)) { /* the fence has cut the standbys: they are not away */

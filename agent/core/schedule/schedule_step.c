@@ -105,7 +105,7 @@ why_not_its_turn(const struct picture *p,
         }
         if ((s->phase == SCHEDULE_BEGUN && (is_here || (m != NULL && m->is_unwatched))) ||
             (is_before && is_able)) {
-            return "another scheduled switchover or restart came first";
+            return "another scheduled switchover or restart had to run first";
         }
     }
     return NULL;
@@ -135,7 +135,7 @@ follow_switchover(const struct picture *p, struct schedule_step *step)
         return;
     }
     if (is_overdue && strcmp(declared, s->member) == 0) {
-        miss(step, "it was not complete within ten minutes; the primary stays");
+        miss(step, "it did not complete within ten minutes, so the primary has not changed");
         return;
     }
     const enum switchover_end end = switchover_follow(p, &asked, text);
@@ -160,15 +160,15 @@ step_switchover(const struct picture *p,
     char unfit[HA_ERR_TEXT_MAX];
 
     if (p->leader != NULL && to == p->leader) {
-        finish(step, "the candidate is the primary already");
+        finish(step, "the chosen standby is already the primary");
         return;
     }
     if (p->leader != NULL && s->member[0] != '\0' && strcmp(p->leader->address, s->member) != 0) {
-        finish(step, "another member is the primary already");
+        finish(step, "another member is already the primary");
         return;
     }
     if (obstacle == NULL && to == NULL) {
-        obstacle = "there was no candidate";
+        obstacle = "there was no standby to switch over to";
     } else if (obstacle == NULL && conditions_why_no_candidate(p, to) != NULL) {
         (void)snprintf(unfit,
                        sizeof unfit,
@@ -200,7 +200,7 @@ begin_restart(const struct picture *p,
     struct err err = {0};
 
     if (obstacle == NULL && core->pg.run != PG_RUN_UP) {
-        obstacle = "its PostgreSQL did not run";
+        obstacle = "its PostgreSQL was not running";
     }
     if (obstacle == NULL &&
         conditions_judge(core, facts->server_version, &step->schedule.conditions, &err) != HA_OK) {
@@ -233,7 +233,7 @@ follow_restart(const struct picture *p,
     } else if (s->boots != p->core->durable.boots) {
         finish(step, "PostgreSQL was restarted together with its agent");
     } else if (is_late(p, s)) {
-        miss(step, "its PostgreSQL was busy, or did not run");
+        miss(step, "its PostgreSQL was busy, or was not running");
     } else {
         step->kind = SCHEDULE_STEP_RESTART;
     }
@@ -246,9 +246,9 @@ watch_other_restart(const struct picture *p, struct schedule_step *step)
     const struct picture_member *m = picture_member_at(p, step->schedule.member);
 
     if (is_late(p, &step->schedule) && (m == NULL || (!m->is_fresh && !m->is_unwatched))) {
-        miss(step, "its agent did not answer");
+        miss(step, "its agent did not respond");
     } else if (overdue_s(p, &step->schedule) > 2 * (int64_t)SCHEDULE_GRACE_S) {
-        miss(step, "its agent did not carry it out; it may be of an earlier version");
+        miss(step, "its agent did not run it, possibly because that agent is an older version");
     }
 }
 

@@ -89,8 +89,9 @@ settings_holder_step(struct core *core, struct effect_list *fx)
     core_explain(core,
                  fx,
                  RULE_RESTART_TO_PROMOTE,
-                 core->pg.is_held ? "replay is paused, a setting is too low"
-                                  : "it does not confirm its settings");
+                 core->pg.is_held
+                     ? "WAL replay is paused, because a setting is lower than on the primary"
+                     : "it has not confirmed that its settings were applied");
     (void)effect_pg(core, fx, PG_OP_STOP_FAST, NULL);
     return true;
 }

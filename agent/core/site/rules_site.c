@@ -21,7 +21,7 @@
 #include "store/state/upgrade.h"
 
 #define LAST_RECORD_BYTES 256 /* more than a shutdown checkpoint and the header of a page */
-#define LOSS_TEXT_MAX 200
+#define LOSS_TEXT_MAX 256
 #define SEGMENT_BYTES_MIN (1U << 20)
 
 /* ---- what the other site has ---- */
@@ -114,9 +114,12 @@ found_as_standby(struct core *core, struct effect_list *fx)
     struct command c = command_of(core, SITE_FOUND);
 
     if (core->state.level < LEVEL_LIFE) {
-        core_explain(core, fx, RULE_SITE_UNDECIDED, "a member's version is too old for it");
+        core_explain(core,
+                     fx,
+                     RULE_SITE_UNDECIDED,
+                     "a member runs a version of Hawser that is too old for a standby cluster");
     } else if (has_primarys_data(core)) {
-        core_explain(core, fx, RULE_SITE_UNDECIDED, "a member has a primary's data");
+        core_explain(core, fx, RULE_SITE_UNDECIDED, "a member already has the data of a primary");
     } else {
         core_explain(core, fx, RULE_SITE_DEMOTING);
         (void)effect_propose(core, fx, &c);
@@ -272,18 +275,20 @@ static int
 judge_any(const struct core *core, struct err *err)
 {
     if (core_self(core) == NULL || core->raft.leader == 0) {
-        return reason_set(
-            err, HA_EBUSY, REASON_NO_MAJORITY, "there is no majority: start the other members");
+        return reason_set(err,
+                          HA_EBUSY,
+                          REASON_NO_MAJORITY,
+                          "a majority of the members is not reachable; start the other members");
     }
     if (core->state.level < LEVEL_LIFE) {
         return reason_refuse(
-            err, REASON_LEVEL_TOO_LOW, "a second site needs level 4: see hactl level");
+            err, REASON_LEVEL_TOO_LOW, "a second site needs protocol version 4; see hactl level");
     }
     if (upgrade_is_live(&core->state)) {
-        return reason_refuse(err, REASON_UPGRADE_RUNNING, "a major upgrade is under way");
+        return reason_refuse(err, REASON_UPGRADE_RUNNING, "a major upgrade is in progress");
     }
     return core->state.is_paused
-               ? reason_refuse(err, REASON_PAUSED, "the cluster is paused: hactl resume")
+               ? reason_refuse(err, REASON_PAUSED, "the cluster is paused; first run: hactl resume")
                : HA_OK;
 }
 
@@ -291,17 +296,16 @@ static int
 judge_demotion(const struct core *core, const struct event *event, struct err *err)
 {
     if (!core->config.has_other_site && !core->config.is_standby_of) {
-        return reason_refuse(
-            err,
-            REASON_NO_OTHER_SITE,
-            "no other site is named: deploy with HA_OTHER_SITE, the addresses of its "
-            "database members");
+        return reason_refuse(err,
+                             REASON_NO_OTHER_SITE,
+                             "no other site is configured; set HA_OTHER_SITE to the addresses of "
+                             "its database members, and deploy");
     }
     if (core->state.sysid == 0 && core->state.site.follows_from == 0 && !event->request.is_forced) {
         return reason_refuse(err,
                              REASON_NEEDS_FORCE,
-                             "no data are recorded here: add --force, and those of the other site "
-                             "replace what there is");
+                             "this cluster has not recorded any data yet; add --force to replace "
+                             "whatever its members have with the other site's data");
     }
     return HA_OK;
 }
@@ -317,34 +321,34 @@ judge_after(const struct core *core, const struct event *event, struct err *err)
     lsn_format(pg->replay_lsn, own);
     /* Both sites have this record, and only one of them may go on from it. */
     if (after == core->state.site.last_lsn && event->request.timeline == core->state.timeline) {
-        return reason_refuse(
-            err,
-            REASON_WRONG_LAST_RECORD,
-            "that is this site's own last record: type it at the other site, or call "
-            "the switchover off with --force");
+        return reason_refuse(err,
+                             REASON_WRONG_LAST_RECORD,
+                             "that position is this site's own last WAL record; run the command at "
+                             "the other site, or add --force to cancel the switchover");
     }
     if (!core_has_lease(core) || !core->state.is_opened || pg->run != PG_RUN_UP ||
         !pg->is_in_recovery) {
-        return reason_set(err,
-                          HA_EBUSY,
-                          REASON_NOT_PRIMARY,
-                          "this member is no standby leader whose PostgreSQL runs");
+        return reason_set(
+            err,
+            HA_EBUSY,
+            REASON_NOT_PRIMARY,
+            "this member is not the standby leader, or its PostgreSQL is not running");
     }
     if (core->state.timeline > event->request.timeline ||
         (pg->timeline == event->request.timeline && pg->lsn > after + LAST_RECORD_BYTES)) {
-        return reason_refuse(
-            err,
-            REASON_WRONG_LAST_RECORD,
-            "the WAL here goes on to %u:%s: that is not the other site's last record",
-            core->state.timeline,
-            own);
+        return reason_refuse(err,
+                             REASON_WRONG_LAST_RECORD,
+                             "this cluster has WAL up to %u:%s, so the given position is not the "
+                             "other site's last WAL record",
+                             core->state.timeline,
+                             own);
     }
     if (pg->timeline != event->request.timeline || pg->timeline != core->state.timeline ||
         pg->replay_lsn <= after) {
         return reason_set(err,
                           HA_EBUSY,
                           REASON_NOT_REPLAYED,
-                          "this cluster has replayed up to %u:%s only (%s)",
+                          "this cluster has only replayed WAL up to %u:%s (%s)",
                           pg->timeline,
                           own,
                           core->why);
@@ -362,24 +366,25 @@ describe_loss(const struct core *core, uint32_t timeline, char text[LOSS_TEXT_MA
     const struct site *site = &core->site;
     const uint64_t own = rejoin_lsn(&core->pg);
     char lsn[LSN_TEXT_MAX];
-    char amount[96] = "an unknown amount";
+    char amount[112] = "an unknown amount";
 
     lsn_format(own, lsn);
     if (site->primary_at.ms != 0 && site->primary_lsn <= own) {
         (void)snprintf(amount,
                        sizeof amount,
-                       "an unknown amount; its primary last answered %lld s ago",
+                       "an unknown amount; its primary last responded %lld s ago",
                        (long long)(mono_sub(core->now, site->primary_at) / 1000));
     } else if (site->primary_at.ms != 0) {
         (void)snprintf(amount,
                        sizeof amount,
-                       "at least %llu bytes of WAL; its primary last answered %lld s ago",
+                       "at least %llu bytes of WAL; its primary last responded %lld s ago",
                        (unsigned long long)(site->primary_lsn - own),
                        (long long)(mono_sub(core->now, site->primary_at) / 1000));
     }
     (void)snprintf(text,
                    LOSS_TEXT_MAX,
-                   "it continues from %u:%s; lost is what the other site wrote after that: %s",
+                   "this cluster continues from WAL position %u:%s, and loses what the other site "
+                   "wrote after that: %s",
                    timeline,
                    lsn,
                    amount);
@@ -419,17 +424,16 @@ judge_force(const struct core *core, uint32_t timeline, struct err *err)
         core->server.op == PG_OP_CLONE || core->server.op == PG_OP_REWIND ||
         (pg->run == PG_RUN_STOPPED && pg->was_primary &&
          rejoin_judge(&core->state, pg, core->config.address, &why) == REJOIN_CLONE)) {
-        return reason_refuse(
-            err,
-            REASON_UNUSABLE_DATA,
-            "the data of %s cannot be promoted: name another member with --candidate, "
-            "or promote the other site again",
-            core->config.address);
+        return reason_refuse(err,
+                             REASON_UNUSABLE_DATA,
+                             "the data of %s cannot be promoted; choose another member with "
+                             "--candidate, or promote the other site again",
+                             core->config.address);
     }
     if (best != NULL && timeline < core->state.timeline) {
         return reason_refuse(err,
                              REASON_BETTER_CANDIDATE,
-                             "%s is on a later timeline: name it with --candidate",
+                             "%s has newer data (a later timeline); choose it with --candidate",
                              best->member->address);
     }
     return HA_OK;
@@ -444,11 +448,12 @@ judge_promotion(const struct core *core, const struct event *event, char *loss, 
         return state_is_demoting(&core->state)
                    ? reason_set(
                          err, HA_EBUSY, REASON_NOT_STANDBY_CLUSTER, "the cluster is being demoted")
-                   : reason_refuse(
-                         err, REASON_NOT_STANDBY_CLUSTER, "this cluster follows no other one");
+                   : reason_refuse(err,
+                                   REASON_NOT_STANDBY_CLUSTER,
+                                   "this cluster is not a standby of another site");
     }
     if (event->request.timeline != 0) {
-        (void)snprintf(loss, LOSS_TEXT_MAX, "it has the other site's last record");
+        (void)snprintf(loss, LOSS_TEXT_MAX, "it has all WAL of the other site");
         return judge_after(core, event, err);
     }
     describe_loss(core, timeline, loss);
@@ -503,7 +508,7 @@ site_on_request(struct core *core, struct effect_list *fx, const struct event *e
         if (propose(core, fx, event, loss)) {
             return;
         }
-        (void)err_set(&err, HA_EBUSY, "another change is under way");
+        (void)err_set(&err, HA_EBUSY, "another change is in progress");
     }
     effect_reply(fx, event->request.token, &err);
 }

@@ -98,9 +98,15 @@ explain_refusal(struct core *core, struct effect_list *fx, enum site_verdict ver
     } else if (verdict == SITE_OLDER) {
         core_explain(core, fx, RULE_SITE_WENT_BACK);
     } else if (verdict == SITE_FOREIGN) {
-        core_explain(core, fx, RULE_SITE_UNRELATED, "it has another system identifier");
+        core_explain(core,
+                     fx,
+                     RULE_SITE_UNRELATED,
+                     "it is a different database (its system identifier differs)");
     } else if (verdict == SITE_COLLIDES) {
-        core_explain(core, fx, RULE_SITE_UNRELATED, "it writes this cluster's own timeline");
+        core_explain(core,
+                     fx,
+                     RULE_SITE_UNRELATED,
+                     "it is writing on the same timeline that this cluster used");
     } else {
         return false;
     }

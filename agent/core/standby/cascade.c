@@ -55,23 +55,23 @@ fault(const struct core *core)
 
     if (state_member_at(s, core->config.upstream) == NULL ||
         admission_is_expelled(s, core->config.upstream)) {
-        return "is no member";
+        return "is not a member";
     }
     if (st == NULL) {
-        return "does not answer";
+        return "does not respond";
     }
     if (st->is_leaving || st->id == s->handover) {
         return "is changing its role";
     }
     if (!st->pg.is_in_recovery || !is_fed_by_primary(core, st)) {
-        return "does not stream";
+        return "is not replicating";
     }
     if (st->pg.sysid != s->sysid || st->pg.timeline != s->timeline ||
         !rejoin_is_of_ledger(s, st->pg.timeline, st->pg.lineage)) {
         return "is on another timeline";
     }
     if (st->pg.lacks_snapshot || st->health > HEALTH_WELL) {
-        return "lets nobody in";
+        return "does not accept connections";
     }
     return NULL;
 }
@@ -141,13 +141,13 @@ cascade_why_not(const struct core *core)
     /* The primary hears no confirmation through another standby, so commits would wait for ever if
      * this one left before the others have taken its place (INV-9). */
     if (s->sync_count != 0 && (s->sync_set & sync_bit(s, core->durable.id)) != 0) {
-        return "waits: commits count on this node";
+        return "cannot be used while commits wait for this standby";
     }
     if (!mono_reached(core->now, c->again_at)) {
-        return "sent no WAL at the last try";
+        return "sent no WAL on the last attempt";
     }
     if (c->good_since.ms == 0 || mono_sub(core->now, c->good_since) < GOOD_MS) {
-        return "is not steady yet";
+        return "has not been stable for long enough";
     }
     return NULL;
 }

@@ -35,11 +35,11 @@ delay_why_not(const struct core *core)
     /* A rebuild ends when the data stream, and other members wait for their turn until then. */
     if ((self != NULL && self->rebuild_rung != REBUILD_NONE) || core->pg.has_old ||
         (core->pg.run == PG_RUN_UP && rejoin_has_diverged(&core->state, &core->pg))) {
-        return "its data are being replaced";
+        return "its data is being replaced";
     }
     if (core->delay.asked_since.ms != 0 &&
         mono_sub(core->now, core->delay.asked_since) >= ELECTION_MS) {
-        return "an election needs its position";
+        return "a failover needs to know how much WAL it has";
     }
     return NULL;
 }

@@ -126,7 +126,7 @@ judge(const struct core *core, const char **why)
         rejoin_judge(&core->state, &core->pg, core->config.address, why);
 
     if (verdict == REJOIN_REWIND && mile_left_nothing(core)) {
-        *why = "it was a primary, and its successor has all its WAL";
+        *why = "it was a primary, and the new primary has all its WAL";
         return REJOIN_STREAM;
     }
     return verdict;
@@ -176,13 +176,14 @@ standby_stopped(struct core *core, struct effect_list *fx)
         rebuild_step(core, fx, REBUILD_COPY, from, why);
         break;
     case REJOIN_FOREIGN:
-        effect_exit(core,
-                    fx,
-                    1,
-                    "PGDATA belongs to system %llu, the cluster is system %llu: nothing was "
-                    "touched; move PGDATA away, or correct the member list",
-                    (unsigned long long)core->pg.sysid,
-                    (unsigned long long)core->state.sysid);
+        effect_exit(
+            core,
+            fx,
+            1,
+            "PGDATA contains a different database (system identifier %llu) than the cluster "
+            "(%llu). Nothing was changed. Move PGDATA elsewhere, or correct the member list",
+            (unsigned long long)core->pg.sysid,
+            (unsigned long long)core->state.sysid);
         break;
     case REJOIN_DAMAGED:
         core_explain(core, fx, RULE_STANDBY_DATA_UNREADABLE, why);
@@ -219,7 +220,7 @@ freeze(struct core *core, struct effect_list *fx, const struct status *d)
     }
     if (core->pg.upstream[0] != 0 || core->pg.has_receiver) {
         core_explain(
-            core, fx, RULE_DISCONNECTING, "the old primary", "a successor is being chosen");
+            core, fx, RULE_DISCONNECTING, "the old primary", "a new primary is being chosen");
         (void)effect_pg(core, fx, PG_OP_FOLLOW, "");
         return;
     }
@@ -496,7 +497,8 @@ leaves_other_history(struct core *core, struct effect_list *fx)
         (void)effect_pg(core, fx, PG_OP_STOP_FAST, NULL);
     } else if (core->pg.upstream[0] != 0 && !core_is_standby_leader(core) &&
                is_of_other_cluster(core, core->pg.upstream)) {
-        core_explain(core, fx, RULE_DISCONNECTING, core->pg.upstream, "it is of another cluster");
+        core_explain(
+            core, fx, RULE_DISCONNECTING, core->pg.upstream, "it belongs to another cluster");
         (void)effect_pg(core, fx, PG_OP_FOLLOW, "");
     } else if (core->pg.upstream[0] != 0 && unasked_bars_stream(core)) {
         core_explain(core, fx, RULE_AWAITS_PRIMARYS_AGENT);
@@ -513,7 +515,7 @@ standby_up(struct core *core, struct effect_list *fx)
     const struct status *d = directive(core);
 
     if (core->state.sysid != 0 && core->pg.sysid != core->state.sysid) {
-        effect_pg_kill(core, fx, "the data belong to another cluster");
+        effect_pg_kill(core, fx, "the data belongs to another cluster");
         return;
     }
     /* It goes on writing to files that have no name any more, and commits would be acknowledged
@@ -533,7 +535,8 @@ standby_up(struct core *core, struct effect_list *fx)
      * parent of its own, and follow no other. */
     if (state_is_accepting(&core->state) && core->standby.started_reign != core->state.reign &&
         core->pg.timeline <= core->state.timeline) {
-        core_explain(core, fx, RULE_RESTART_TO_PROMOTE, "later timelines were given up");
+        core_explain(
+            core, fx, RULE_RESTART_TO_PROMOTE, "the cluster has discarded its newer timelines");
         (void)effect_pg(core, fx, PG_OP_STOP_FAST, NULL);
         return;
     }
@@ -572,15 +575,18 @@ standby_watch_start(struct core *core, struct effect_list *fx)
         return;
     }
     if (core->server.start_failures < START_FAILURES_MAX) {
-        core_explain(
-            core, fx, RULE_STANDBY_WAITS, "PostgreSQL needs WAL from a primary before it opens");
+        core_explain(core,
+                     fx,
+                     RULE_STANDBY_WAITS,
+                     "PostgreSQL needs WAL from a primary before it can accept connections");
     }
     if (core->durable.parted_lsn != 0) {
         effect_pg_kill(core, fx, REBUILD_WHY_PARTED);
     } else if (unasked_bars_stream(core)) {
         return;
     } else if (from != NULL && strcmp(from, core->standby.started_from) != 0) {
-        effect_pg_kill(core, fx, "it waits for WAL, and another member is the primary now");
+        effect_pg_kill(
+            core, fx, "it is waiting for WAL from a member that is no longer the primary");
     } else if (core->pg.misses_wal && rebuild_sees_primary(core) && !rebuild_is_put_off(core)) {
         rebuild_make_due(core, fx, WAL_REMOVED);
         effect_pg_kill(core, fx, WAL_REMOVED);

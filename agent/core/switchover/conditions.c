@@ -18,7 +18,7 @@ conditions_why_no_candidate(const struct picture *p, const struct picture_member
 {
     struct candidate list[HA_MEMBER_SLOTS];
     const size_t n = candidates_list(p->core, list);
-    const char *why = m == p->leader ? "it is the primary already" : core_why_unfit(p->core, m->id);
+    const char *why = m == p->leader ? "it is already the primary" : core_why_unfit(p->core, m->id);
 
     if (why != NULL || p->leader == NULL) {
         return why;
@@ -77,8 +77,10 @@ switchover_follow(const struct picture *p,
         return SWITCHOVER_DONE;
     }
     if (is_applied && strcmp(s->declaration.primary, asked->candidate) != 0) {
-        (void)snprintf(
-            text, SWITCHOVER_TEXT_MAX, "%s was declared meanwhile", s->declaration.primary);
+        (void)snprintf(text,
+                       SWITCHOVER_TEXT_MAX,
+                       "%s was chosen as the primary in the meantime",
+                       s->declaration.primary);
         return SWITCHOVER_REPLACED;
     }
     if (is_open && is_spent && p->leader->id != asked->holder) {
@@ -103,8 +105,8 @@ switchover_follow(const struct picture *p,
     }
     (void)snprintf(text,
                    SWITCHOVER_TEXT_MAX,
-                   "the %s has not ended yet: %s. %s stays declared, and takes over when it "
-                   "can; to take that back, type hactl switchover with another member",
+                   "the %s has not finished yet: %s. %s will take over as soon as it can; to "
+                   "cancel that, run hactl switchover with another member",
                    action,
                    why_not_yet(p, to),
                    name);

@@ -9,7 +9,7 @@
 #include "agent/core/view/picture.h"
 #include "base/err.h"
 
-#define SWITCHOVER_TEXT_MAX 512
+#define SWITCHOVER_TEXT_MAX 640
 
 /* A declaration of a primary whose end somebody waits for. */
 struct switchover_asked {

@@ -56,7 +56,7 @@ log_loss(const struct core *core, struct effect_list *fx, const struct candidate
 
     loss_judge(core, to, true, &loss);
     if (loss.text[0] != 0) {
-        effect_log(fx, LOG_LEVEL_WARN, 0, "at_risk", "in this switchover: %s", loss.text);
+        effect_log(fx, LOG_LEVEL_WARN, 0, "at_risk", "this switchover loses %s", loss.text);
     }
 }
 
@@ -105,7 +105,7 @@ first_with_room(const struct core *core,
         roomy[i] = list[i];
         if (list[i].unfit == NULL &&
             !room_is_clearly_more(core, list[i].status, holder->status->disk_free)) {
-            roomy[i].unfit = "it has no more room";
+            roomy[i].unfit = "it does not have more free disk space than the primary";
         }
     }
     const struct candidate *first = candidate_first(core, roomy, n, OCCASION_SWITCHOVER);
@@ -146,7 +146,7 @@ relieve(struct core *core,
                          RULE_NO_SUCCESSOR,
                          holder->member->address,
                          core->state.is_paused ? "the cluster is paused"
-                                               : "no standby is fit and close");
+                                               : "no standby is both eligible and caught up");
         return;
     }
     begin(core, fx, list, n, to);
@@ -174,7 +174,7 @@ why_slots_wait(const struct core *core, const struct candidate *holder, const st
 
     return is_asked || !holder->is_listed || slots_count_lost(holder->status, to->status) == 0
                ? NULL
-               : "it has no usable copy of a slot yet";
+               : "it does not have a usable copy of a replication slot yet";
 }
 
 /* The holder lives. Is it the one that is wanted? */
@@ -195,8 +195,11 @@ governor_keep_or_hand_over(struct core *core,
         return;
     }
     if (d == NULL && state_member_at(s, s->declaration.primary) != NULL) {
-        governor_explain(
-            core, fx, RULE_SWITCHOVER_WAITS, s->declaration.primary, "it has no vote yet");
+        governor_explain(core,
+                         fx,
+                         RULE_SWITCHOVER_WAITS,
+                         s->declaration.primary,
+                         "it is not a voting member yet");
         return;
     }
     if (d == NULL || holder == NULL) {
@@ -231,18 +234,18 @@ governor_keep_or_hand_over(struct core *core,
                              fx,
                              RULE_SWITCHOVER_WAITS,
                              to->member->address,
-                             "a transaction outlasts HA_PAUSE_MS");
+                             "a transaction did not finish within HA_PAUSE_MS");
         }
         return; /* one was called off a moment ago */
     }
     const char *obstacle = s->is_paused        ? "the cluster is paused"
-                           : !s->is_opened     ? "the reign is not open yet"
+                           : !s->is_opened     ? "the current primary has not finished starting"
                            : to->unfit != NULL ? to->unfit
                                                : candidate_why_not_close(core, holder, to);
 
     obstacle = obstacle != NULL ? obstacle : why_slots_wait(core, holder, to);
     if (obstacle == NULL && candidate_delaying_commits(core, list, n, to, false) != NULL) {
-        obstacle = "commits would wait for a standby's replay";
+        obstacle = "commits would have to wait for a standby to finish replaying WAL";
     }
     if (obstacle != NULL) {
         governor_explain(core, fx, RULE_SWITCHOVER_WAITS, to->member->address, obstacle);

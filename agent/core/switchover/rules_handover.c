@@ -94,13 +94,13 @@ static void
 on_late(struct core *core, struct effect_list *fx, uint8_t from)
 {
     if (from == HANDOVER_CHECKPOINT) {
-        call_off(core, fx, "the checkpoint takes too long");
+        call_off(core, fx, "the checkpoint took too long");
     } else if (from == HANDOVER_QUIET) {
         call_off(core, fx, "PostgreSQL could not be stopped");
     } else if (from == HANDOVER_CONFIRM) {
-        call_off(core, fx, "the successor did not confirm the last record");
+        call_off(core, fx, "the chosen standby did not confirm that it has all WAL");
     } else {
-        effect_pg_kill(core, fx, "the fast shutdown takes too long");
+        effect_pg_kill(core, fx, "the fast shutdown is taking too long");
     }
 }
 
@@ -148,12 +148,14 @@ obstacle(const struct core *core)
     const struct peer_view *to = successor(core);
 
     if (to == NULL || to->status.pg.run != PG_RUN_UP || !to->status.pg.is_streaming) {
-        return "the successor does not stream";
+        return "the chosen standby is not replicating";
     }
     if (to->status.pg.replay != PG_REPLAY_RUNS) {
-        return "the successor does not replay";
+        return "the chosen standby is not replaying WAL";
     }
-    return core->raft.leader == 0 ? "Raft has no leader, which would appoint the successor" : NULL;
+    return core->raft.leader == 0
+               ? "the agents have no coordinator (Raft leader) that could promote the standby"
+               : NULL;
 }
 
 /* A primary that has to leave would end those transactions anyway. Without a new declaration the
@@ -181,7 +183,7 @@ stop_when_quiet(struct core *core, struct effect_list *fx)
         return;
     }
     if (verdict == HOLD_CALL_OFF) {
-        call_off(core, fx, "a transaction outlasts HA_PAUSE_MS");
+        call_off(core, fx, "a transaction did not finish within HA_PAUSE_MS");
         core->handover.busy_generation = core->state.generation;
     } else if (obstacle(core) != NULL) {
         call_off(core, fx, obstacle(core));
@@ -284,7 +286,7 @@ confirm(struct core *core, struct effect_list *fx)
         return;
     }
     if (core->state.handover == 0) { /* another was declared meanwhile: nobody will answer */
-        call_off(core, fx, "withdrawn");
+        call_off(core, fx, "the request was withdrawn");
         return;
     }
     if (!core->pg.is_shut_down && for_ms > CONFIRM_KILLED_MS) {
@@ -292,7 +294,7 @@ confirm(struct core *core, struct effect_list *fx)
         return;
     }
     if (core_is_stopping(core) && for_ms > CONFIRM_LEAVING_MS) {
-        call_off(core, fx, "the successor did not confirm the last record");
+        call_off(core, fx, "the chosen standby did not confirm that it has all WAL");
         return;
     }
     follow_replay(core, to);
@@ -311,7 +313,7 @@ handover_step(struct core *core, struct effect_list *fx)
         if (core->state.is_paused) {
             call_off(core, fx, "the cluster is paused");
         } else if (core->state.handover == 0 || is_stopped) {
-            call_off(core, fx, is_stopped ? "PostgreSQL ended" : "withdrawn");
+            call_off(core, fx, is_stopped ? "PostgreSQL exited" : "the request was withdrawn");
         } else if (core->handover.machine.state == HANDOVER_QUIET) {
             stop_when_quiet(core, fx);
         } else if (core_is_stopping(core) && !core->sick.is_leaving

@@ -219,7 +219,7 @@ rules_hold(struct core *core, struct effect_list *fx)
                is_over(core) ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
                0,
                "hold_ended",
-               "gateways held their clients for %llu ms%s",
+               "the gateways paused connections for %llu ms%s",
                (unsigned long long)h->last_ms,
-               is_over(core) ? "" : "; the time is over, and no primary serves yet");
+               is_over(core) ? "" : "; the pause timed out before a primary was available");
 }

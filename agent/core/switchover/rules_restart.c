@@ -59,7 +59,8 @@ finish(struct core *core, struct effect_list *fx, int rc, enum reason reason, co
         move(core, fx, RESTART_NONE);
     }
     core->restart.has_succeeded = rc == HA_OK;
-    effect_log(fx, LOG_LEVEL_INFO, 0, "restart", "%s", rc == HA_OK ? "PostgreSQL is back" : text);
+    effect_log(
+        fx, LOG_LEVEL_INFO, 0, "restart", "%s", rc == HA_OK ? "PostgreSQL is running again" : text);
     if (!core->restart.is_stop_only) {
         effect_reply_text(fx, core->restart.token, rc, reason, text);
     }
@@ -73,9 +74,9 @@ on_late(struct core *core, struct effect_list *fx, uint8_t from)
            fx,
            HA_ETIMEOUT,
            REASON_OUTCOME_UNKNOWN,
-           from == RESTART_CHECKPOINT ? "the checkpoint takes too long; nothing was stopped"
+           from == RESTART_CHECKPOINT ? "the checkpoint took too long; PostgreSQL was not stopped"
            : from <= RESTART_QUIET    ? "PostgreSQL could not be stopped"
-                                      : "PostgreSQL did not come back in time; see its log");
+                                      : "PostgreSQL did not start again in time; see its log");
 }
 
 /* Whether PostgreSQL can be touched now. */
@@ -83,20 +84,22 @@ static int
 refusal(const struct core *core, struct err *err)
 {
     if (core->config.kind != MEMBER_DATABASE) {
-        return reason_refuse(err, REASON_NO_DATABASE, "a witness has no PostgreSQL");
+        return reason_refuse(
+            err, REASON_NO_DATABASE, "this member is a witness, which has no PostgreSQL");
     }
     if (core_self(core) == NULL || core->pg.run != PG_RUN_UP) {
-        return reason_refuse(err, REASON_NOT_RUNNING, "its PostgreSQL does not run");
+        return reason_refuse(err, REASON_NOT_RUNNING, "its PostgreSQL is not running");
     }
     if (core_is_stopping(core) || core->server.is_killing ||
         core->restart.machine.state != RESTART_NONE) {
-        return reason_refuse(err, REASON_OPERATION_RUNNING, "it is stopping or starting already");
+        return reason_refuse(err, REASON_OPERATION_RUNNING, "it is already stopping or starting");
     }
     if (core->handover.machine.state != HANDOVER_NONE || core->state.handover != 0) {
-        return reason_refuse(err, REASON_SWITCHOVER_RUNNING, "a switchover is under way");
+        return reason_refuse(err, REASON_SWITCHOVER_RUNNING, "a switchover is in progress");
     }
     if (core->server.op != PG_OP_NONE) {
-        return reason_refuse(err, REASON_OPERATION_RUNNING, "another operation on it is under way");
+        return reason_refuse(
+            err, REASON_OPERATION_RUNNING, "another operation on its PostgreSQL is in progress");
     }
     return HA_OK;
 }
@@ -124,8 +127,11 @@ stop_when_quiet(struct core *core, struct effect_list *fx)
     enum hold_verdict verdict;
 
     if (core->pg.run != PG_RUN_UP || core->server.is_killing) {
-        finish(
-            core, fx, HA_ECANCELED, REASON_NOT_RUNNING, "PostgreSQL ended before it was stopped");
+        finish(core,
+               fx,
+               HA_ECANCELED,
+               REASON_NOT_RUNNING,
+               "PostgreSQL exited before the agent could stop it");
         return;
     }
     if (hold_is_in_the_way(core)) {
@@ -133,7 +139,7 @@ stop_when_quiet(struct core *core, struct effect_list *fx)
                fx,
                HA_ECANCELED,
                REASON_SWITCHOVER_RUNNING,
-               "the primary is changing; nothing was stopped");
+               "the primary is changing; PostgreSQL was not stopped");
         return;
     }
     verdict = hold_judge(core, fx, core->config.on_busy == ON_BUSY_CALL_OFF && !is_hung(core));
@@ -142,7 +148,7 @@ stop_when_quiet(struct core *core, struct effect_list *fx)
                fx,
                HA_EREFUSED,
                REASON_TRANSACTION_OPEN,
-               "a transaction outlasts HA_PAUSE_MS; nothing was stopped");
+               "a transaction did not finish within HA_PAUSE_MS; PostgreSQL was not stopped");
     } else if (verdict == HOLD_GO) {
         stop(core, fx);
     }
@@ -186,10 +192,13 @@ await_replay(struct core *core, struct effect_list *fx)
                fx,
                HA_ECANCELED,
                REASON_SWITCHOVER_RUNNING,
-               "the primary is changing; nothing was stopped");
+               "the primary is changing; PostgreSQL was not stopped");
     } else if (core->pg.run != PG_RUN_UP || core->server.is_killing) {
-        finish(
-            core, fx, HA_ECANCELED, REASON_NOT_RUNNING, "PostgreSQL ended before it was stopped");
+        finish(core,
+               fx,
+               HA_ECANCELED,
+               REASON_NOT_RUNNING,
+               "PostgreSQL exited before the agent could stop it");
     } else if (core->server.op == PG_OP_NONE &&
                (late_standby(core) == NULL ||
                 mono_sub(core->now, core->restart.machine.since) >= REPLAY_MS)) {
@@ -233,7 +242,12 @@ restart_on_request(struct core *core, struct effect_list *fx, uint64_t token, bo
 
     if (late != NULL) {
         move(core, fx, RESTART_REPLAY);
-        effect_log(fx, LOG_LEVEL_INFO, 0, "restart", "waiting for the replay of %s", late->address);
+        effect_log(fx,
+                   LOG_LEVEL_INFO,
+                   0,
+                   "restart",
+                   "waiting for %s to finish replaying WAL",
+                   late->address);
         return;
     }
     begin_checkpoint(core, fx);
@@ -249,7 +263,8 @@ restart_on_done(struct core *core, struct effect_list *fx, uint8_t op, int rc)
         if (server_may_stop_after(core, rc)) {
             begin_quiet(core, fx);
         } else {
-            finish(core, fx, rc, REASON_FAILED, "the checkpoint failed; nothing was stopped");
+            finish(
+                core, fx, rc, REASON_FAILED, "the checkpoint failed; PostgreSQL was not stopped");
         }
     } else if (op == PG_OP_STOP_FAST && core->restart.machine.state == RESTART_STOP) {
         move(core, fx, core->restart.is_stop_only ? RESTART_NONE : RESTART_START);

@@ -85,7 +85,11 @@ static void
 on_late(struct core *core, struct effect_list *fx, uint8_t from)
 {
     if (from == STOP_TURN) {
-        effect_log(fx, LOG_LEVEL_WARN, 0, "stop_overdue", "its turn has not come: stopping now");
+        effect_log(fx,
+                   LOG_LEVEL_WARN,
+                   0,
+                   "stop_overdue",
+                   "timed out waiting for a safe moment to stop; stopping now");
     } else if (from == STOP_ASK) {
         begin_checkpoint(core, fx);
     } else if (from == STOP_SERVER) {
@@ -270,7 +274,7 @@ newer_version(const struct core *core)
             return core->peers[i].status.version;
         }
     }
-    return "that of the other members";
+    return "the version of the other members";
 }
 
 static void
@@ -285,7 +289,7 @@ leave(struct core *core, struct effect_list *fx)
         effect_exit(core,
                     fx,
                     core->stop.status,
-                    "another version of Hawser must be started here: %s, not %s%s",
+                    "this machine must run another version of Hawser: %s instead of %s%s",
                     newer_version(core),
                     HAWSER_VERSION,
                     left);

@@ -85,7 +85,8 @@ await_more_signals(const struct core *core, const struct others *others)
     const int64_t wait_ms = others->n_waiting > 0 ? LAST_SIGNAL_MS : NEXT_SIGNAL_MS;
 
     return mono_sub(core->now, core->stop.machine.since) < wait_ms
-               ? "one copy would be left; the others may stop too"
+               ? "only one copy of the data would be left; waiting to see whether the other "
+                 "members are stopping too"
                : NULL;
 }
 
@@ -109,13 +110,13 @@ why_needed(const struct core *core, const struct others *others)
             return NULL;
         }
         if (lacks_successors(others, 1U + s->sync_count)) {
-            return "too few standbys stream for a switchover";
+            return "too few standbys are replicating for a switchover";
         }
         if (core_delaying_handover(core) != NULL) {
-            return "commits would wait for a standby's replay";
+            return "commits would have to wait for a standby to finish replaying WAL";
         }
         if (others->n_successors > 0 && others->n_with_slots == 0) {
-            return "no standby has a usable copy of each slot yet";
+            return "no standby has a usable copy of every replication slot yet";
         }
         return others->n_hoped == 1 ? await_more_signals(core, others) : NULL;
     }
@@ -125,7 +126,7 @@ why_needed(const struct core *core, const struct others *others)
     if (s->handover == core->durable.id ||
         (is_successor && lacks_successors(others, s->sync_count > 1 ? s->sync_count : 1U)) ||
         (is_last_successor && peer_is_fresh(core, primary) && primary->status.is_leaving)) {
-        return "the primary cannot spare this standby";
+        return "the primary still needs this standby";
     }
     return is_last_successor ? await_more_signals(core, others) : NULL;
 }
@@ -148,7 +149,7 @@ turn_of_follower(const struct core *core, const struct others *others)
         return (struct stop_turn){.obstacle = why_needed(core, others)};
     }
     return (struct stop_turn){
-        .obstacle = "the primary stops first",
+        .obstacle = "the primary has to stop first",
         .follows_shutdown = is_shutdown && st->is_stopping && core->state.handover == 0,
     };
 }
@@ -175,7 +176,7 @@ stop_turn_decide(const struct core *core)
         return (struct stop_turn){.obstacle = why_needed(core, &others)};
     }
     if (others.n_just_left > 0) {
-        return (struct stop_turn){.obstacle = "a member that has just left may return"};
+        return (struct stop_turn){.obstacle = "a member that has just stopped might return"};
     }
     return (struct stop_turn){.leads_shutdown = s->handover == 0};
 }

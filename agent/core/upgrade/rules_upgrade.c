@@ -196,13 +196,13 @@ stop_and_convert(struct core *core, struct effect_list *fx, uint64_t number)
             return run(core, fx, JOB_CONVERT, number);
         }
         if (mono_sub(core->now, core->restart.machine.since) >= LAST_WAL_MS) {
-            give_up(core, number, "no standby has the primary's last WAL: use --mode copy");
+            give_up(core, number, "no standby has the primary's last WAL; use --mode copy");
         }
         return true;
     }
     give_up(core,
             number,
-            core->pg.run == PG_RUN_UP ? "PostgreSQL was not stopped: the primary's log says why"
+            core->pg.run == PG_RUN_UP ? "PostgreSQL was not stopped; the primary's log shows why"
                                       : "PostgreSQL did not stop cleanly");
     return false;
 }
@@ -215,7 +215,7 @@ attempt(struct core *core, struct effect_list *fx)
 
     if (stage != STAGE_CONVERTED && core->upgrade.prepared_number != r->number &&
         (stage != STAGE_NONE || r->phase != UPGRADE_BEGUN)) {
-        give_up(core, r->number, "the primary's agent was restarted meanwhile");
+        give_up(core, r->number, "the primary's agent was restarted during the upgrade");
     }
     if (core->upgrade.failed_number == r->number) {
         propose(core, fx, UPGRADE_STEP_UNDO, r->number);
@@ -304,7 +304,7 @@ replace_old_data(struct core *core, struct effect_list *fx)
     if (core->pg.run == PG_RUN_UP) {
         (void)effect_pg(core, fx, PG_OP_STOP_FAST, NULL);
     } else if (core->server.op != PG_OP_STOP_FAST) {
-        effect_pg_kill(core, fx, "its data are from before the upgrade");
+        effect_pg_kill(core, fx, "its data is from before the upgrade");
     }
     if (!is_at_rest(core) || !rebuild_sees_primary(core)) {
         core_explain(core, fx, RULE_OLD_MAJOR_WAITS, "a primary");
@@ -315,8 +315,8 @@ replace_old_data(struct core *core, struct effect_list *fx)
     if (!is_installed(core, major)) {
         core_explain(core, fx, RULE_MAJOR_MISSING, major);
     } else if (!upgrade_is_turn_of(&core->state, core->durable.id)) {
-        core_explain(core, fx, RULE_OLD_MAJOR_WAITS, "another member's copy");
-    } else if (rebuild_ask(core, fx, REBUILD_COPY, "its data are from before the upgrade")) {
+        core_explain(core, fx, RULE_OLD_MAJOR_WAITS, "another member to finish copying");
+    } else if (rebuild_ask(core, fx, REBUILD_COPY, "its data is from before the upgrade")) {
         (void)run(core, fx, JOB_SET_ASIDE, r->done_number);
     }
 }
@@ -382,7 +382,7 @@ upgrade_on_state(const struct core *core, struct effect_list *fx, const struct s
         effect_log_rule(fx, "upgrade", RULE_UPGRADE_DONE, (unsigned long long)next->sysid);
     } else if (upgrade_is_live(&core->state) && upgrade_phase(next) == UPGRADE_UNDONE) {
         effect_log_rule(
-            fx, "upgrade", RULE_UPGRADE_UNDONE, r->why[0] != 0 ? r->why : "its reign has ended");
+            fx, "upgrade", RULE_UPGRADE_UNDONE, r->why[0] != 0 ? r->why : "the primary changed");
     }
 }
 
@@ -400,13 +400,15 @@ refuse_begin(const struct core *core, const struct upgrade_plan *plan, struct er
             "this is a standby cluster: upgrade the other site, then deploy this one again");
     }
     if (upgrade_is_live(&core->state)) {
-        return reason_refuse(
-            err, REASON_UPGRADE_RUNNING, "an upgrade is under way: hactl upgrade shows it");
-    }
-    if (r->keeps_old || r->needs_tending) {
         return reason_refuse(err,
                              REASON_UPGRADE_RUNNING,
-                             "the last upgrade is not finished: hactl upgrade shows what is left");
+                             "an upgrade is in progress; run hactl upgrade to see its state");
+    }
+    if (r->keeps_old || r->needs_tending) {
+        return reason_refuse(
+            err,
+            REASON_UPGRADE_RUNNING,
+            "the last upgrade is not finished; run hactl upgrade to see what is left");
     }
     if (!serves(core)) {
         return reason_refuse(err,
@@ -414,22 +416,23 @@ refuse_begin(const struct core *core, const struct upgrade_plan *plan, struct er
                              "this member is not the primary, or does not accept writes now");
     }
     if (plan->allows_one_copy && core->state.level < LEVEL_SUSPENSION) {
-        return reason_refuse(
-            err,
-            REASON_LEVEL_TOO_LOW,
-            "--one-copy needs level 9: update all members, then hactl level release");
+        return reason_refuse(err,
+                             REASON_LEVEL_TOO_LOW,
+                             "--one-copy needs protocol version 9; update all members, then run: "
+                             "hactl level release");
     }
     if (plan->to <= core->pg.version) {
         return reason_refuse(err,
                              REASON_VERSION_NOT_NEWER,
-                             "the primary runs this major version already, or a later one");
+                             "the primary already runs this major version, or a later one");
     }
     return is_installed(core, plan->to)
                ? HA_OK
-               : reason_refuse(err,
-                               REASON_VERSION_MISSING,
-                               "the primary lacks that major version or its ha_fence, "
-                               "or HA_PG_BIN is set: deploy an image with both");
+               : reason_refuse(
+                     err,
+                     REASON_VERSION_MISSING,
+                     "that major version or its ha_fence module is not installed on the primary, "
+                     "or HA_PG_BIN is set; deploy an image that has both major versions");
 }
 
 static bool
@@ -454,10 +457,10 @@ refusal(const struct core *core, const struct event *event, struct err *err)
     const uint8_t phase = upgrade_phase(&core->state);
 
     if (core->state.level < LEVEL_LIFE) {
-        return reason_refuse(
-            err,
-            REASON_LEVEL_TOO_LOW,
-            "an upgrade needs level 4: update all members, then hactl level release");
+        return reason_refuse(err,
+                             REASON_LEVEL_TOO_LOW,
+                             "an upgrade needs protocol version 4; update all members, then run: "
+                             "hactl level release");
     }
     if (asked->step == UPGRADE_STEP_BEGIN) {
         return refuse_begin(core, &asked->plan, err);
@@ -466,24 +469,26 @@ refusal(const struct core *core, const struct event *event, struct err *err)
         return is_own_attempt(core) && phase == UPGRADE_CONVERTED &&
                        core->upgrade.disk.stage == STAGE_CONVERTED
                    ? HA_OK
-                   : reason_refuse(err,
-                                   REASON_WRONG_UPGRADE_STEP,
-                                   "this member holds no converted data that wait");
+                   : reason_refuse(
+                         err,
+                         REASON_WRONG_UPGRADE_STEP,
+                         "this member has no upgraded data that is waiting for confirmation");
     }
     if (asked->step == UPGRADE_STEP_UNDO && phase == UPGRADE_DONE) {
-        return reason_refuse(
-            err,
-            REASON_NO_WAY_BACK,
-            "the way back is closed: the new version may have acknowledged writes");
+        return reason_refuse(err,
+                             REASON_NO_WAY_BACK,
+                             "the upgrade can no longer be undone, because the new version might "
+                             "have accepted writes");
     }
     if (asked->step == UPGRADE_STEP_UNDO) {
         return upgrade_is_live(&core->state) || phase == UPGRADE_UNDONE
                    ? HA_OK
-                   : reason_refuse(err, REASON_WRONG_UPGRADE_STEP, "no upgrade is under way");
+                   : reason_refuse(err, REASON_WRONG_UPGRADE_STEP, "no upgrade is in progress");
     }
     if (core->state.upgrade.done_number == 0) {
-        return reason_refuse(
-            err, REASON_WRONG_UPGRADE_STEP, "no upgrade was done, so no old data are kept");
+        return reason_refuse(err,
+                             REASON_WRONG_UPGRADE_STEP,
+                             "no upgrade was done, so there is no old data to remove");
     }
     return event->request.is_forced || is_everybody_upgraded(core)
                ? HA_OK
@@ -511,7 +516,7 @@ upgrade_on_request(struct core *core, struct effect_list *fx, const struct event
     c->sysid = core->upgrade.disk.sysid;
     c->plan.from = (uint8_t)core->pg.version;
     if (c->step == UPGRADE_STEP_UNDO) {
-        (void)snprintf(c->why, sizeof c->why, "an operator asked for it");
+        (void)snprintf(c->why, sizeof c->why, "an administrator requested it");
     }
     proposer_on_request(core, fx, &completed);
 }

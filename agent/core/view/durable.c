@@ -203,12 +203,13 @@ durable_on_persisted(struct core *core, struct effect_list *fx, int rc)
     core->is_persisting = false;
     if (rc != HA_OK) {
         core->persist_retry_at = mono_add(core->now, RETRY_MS);
-        effect_log(fx,
-                   LOG_LEVEL_ERROR,
-                   0,
-                   "persist_failed",
-                   "cannot write the durable record (%s): this member grants no new reign",
-                   err_code_text(rc));
+        effect_log(
+            fx,
+            LOG_LEVEL_ERROR,
+            0,
+            "persist_failed",
+            "cannot write to HA_STATE_DIR (%s), so this member cannot vote for a new primary",
+            err_code_text(rc));
         return false;
     }
     core->durable_saved = core->persisting;

@@ -95,14 +95,14 @@ effect_exit(struct core *core, struct effect_list *fx, int status, const char *f
 }
 
 static bool __attribute__((format(printf, 4, 0)))
-explain(uint16_t *rule, char why[HA_WHY_MAX], uint16_t new_rule, const char *fmt, va_list args)
+explain(uint16_t *rule, char why[RULE_TEXT_MAX], uint16_t new_rule, const char *fmt, va_list args)
 {
-    char text[HA_WHY_MAX];
+    char text[RULE_TEXT_MAX];
     bool is_news = *rule != new_rule;
 
     text_vformat(text, sizeof text, fmt, args);
     *rule = new_rule;
-    memcpy(why, text, sizeof text);
+    memcpy(why, text, strlen(text) + 1);
     return is_news;
 }
 

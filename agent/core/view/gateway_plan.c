@@ -358,5 +358,5 @@ gateway_make_plan(const struct gateway_wish *wish,
                     RULE_GATEWAY_AGREES,
                     wish->is_expecting ? "a primary is about to accept writes"
                     : primary < 0      ? "there is no primary"
-                                       : "it agrees with the cluster");
+                                       : "the gateway's configuration matches the cluster");
 }

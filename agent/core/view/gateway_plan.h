@@ -58,7 +58,7 @@ struct gateway_plan {
     uint32_t n;
     struct gateway_op ops[GATEWAY_OPS_MAX];
     uint16_t rule; /* RULE_GATEWAY_AGREES: nothing is to be told */
-    char why[GATEWAY_TEXT_MAX];
+    char why[RULE_TEXT_MAX];
 };
 
 /* Why, by a rule and what its text asks for; the first reason counts. */

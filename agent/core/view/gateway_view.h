@@ -31,7 +31,7 @@ struct gateway_view {
     struct gateway_facts view; /* its newest view */
     int32_t rc;                /* of the last session */
     uint16_t rule;             /* RULE_GATEWAY_AGREES, or what is wrong or done about it */
-    char why[GATEWAY_TEXT_MAX];
+    char why[RULE_TEXT_MAX];
     struct gateway_tries tries;
 };
 

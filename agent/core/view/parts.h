@@ -158,7 +158,7 @@ enum rebuild_state {
 struct rebuild {
     struct machine machine;
     bool is_done; /* by this agent: the record in the log is not asked again */
-    char why[HA_WHY_MAX];
+    char why[RULE_CAUSE_MAX];
     bool is_wished;      /* an operator asked for it: due also when it streams */
     bool is_rewind_over; /* it failed under this reign: a base backup comes next */
     bool lacks_room;     /* the last base backup has failed for that */
@@ -179,8 +179,9 @@ enum survey_state {
 
 struct survey {
     struct machine machine;
-    uint64_t token;            /* of the operator who waits for it; 0 = nobody */
-    char obstacle[HA_WHY_MAX]; /* why the data could not be replaced lately; "" = nothing known */
+    uint64_t token; /* of the operator who waits for it; 0 = nobody */
+    char
+        obstacle[RULE_TEXT_MAX]; /* why the data could not be replaced lately; "" = nothing known */
     uint16_t obstacle_rule;
     bool is_source_silent; /* that obstacle is a connection that failed */
 };
@@ -200,8 +201,8 @@ struct server {
     struct mono retry_at;
     bool was_primary_up; /* under the current reign, and no stop by plan came since */
     uint32_t start_failures;
-    struct mono initdb_at;      /* none before this, after one has failed */
-    char start_why[HA_WHY_MAX]; /* what PostgreSQL itself said of the last one */
+    struct mono initdb_at;         /* none before this, after one has failed */
+    char start_why[RULE_TEXT_MAX]; /* what PostgreSQL itself said of the last one */
 };
 
 /* The holder's server, under the current reign. */

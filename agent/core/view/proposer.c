@@ -230,12 +230,15 @@ proposer_on_request(struct core *core, struct effect_list *fx, const struct even
                           event->request.token,
                           HA_EBUSY,
                           REASON_NO_CLUSTER,
-                          "this agent belongs to no cluster yet");
+                          "this agent has not joined a cluster yet");
         return;
     }
     if (core->proposer.request.is_set || core->proposer.token != 0) {
-        effect_reply_text(
-            fx, event->request.token, HA_EBUSY, REASON_BUSY, "another request is under way");
+        effect_reply_text(fx,
+                          event->request.token,
+                          HA_EBUSY,
+                          REASON_BUSY,
+                          "another request is in progress; try again in a moment");
         return;
     }
     proposer_command(event, &core->proposer.request.command);

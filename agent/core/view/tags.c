@@ -68,9 +68,9 @@ tags_why_no_failover(const struct status *status)
         return "it rejects all clients (rule 620)";
     }
     if (status->delay_ms != 0) {
-        return "it is tagged delay";
+        return "it has the tag delay";
     }
-    return status->is_cascaded ? "it is tagged upstream" : "it is tagged nofailover";
+    return status->is_cascaded ? "it has the tag upstream" : "it has the tag nofailover";
 }
 
 bool

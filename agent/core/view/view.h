@@ -236,9 +236,9 @@ struct core {
     struct mono status_at;  /* status.c */
     struct mono rests_from; /* not sooner, for something has happened: status.c */
     uint16_t rule;          /* what this member is doing, and why: effects.c */
-    char why[HA_WHY_MAX];
+    char why[RULE_TEXT_MAX];
     uint16_t governor_rule; /* what it would decide while it leads Raft: effects.c */
-    char governor_why[HA_WHY_MAX];
+    char governor_why[RULE_TEXT_MAX];
     uint64_t governor_member; /* whom the advice for that rule is about; 0 = nobody: effects.c */
 };
 

@@ -245,7 +245,7 @@ position_holds_promotion(struct core *core, struct effect_list *fx)
     const int64_t still_ms = mono_sub(core->now, p->replayed_at);
 
     if (pg->replay == PG_REPLAY_PAUSED) {
-        core_explain(core, fx, RULE_RESTART_TO_PROMOTE, "its replay is paused");
+        core_explain(core, fx, RULE_RESTART_TO_PROMOTE, "its WAL replay is paused");
         (void)effect_pg(core, fx, PG_OP_STOP_FAST, NULL);
     } else if (pg->is_replay_at_end && still_ms >= AT_END_MS) {
         p->short_reign = core->state.reign;
@@ -289,6 +289,6 @@ position_gives_way(struct core *core, struct effect_list *fx)
     vacate_begin(core,
                  fx,
                  must_be_kept ? s->position.appointed_lsn - 1 : 0,
-                 "its WAL ends before the position of its appointment");
+                 "it has less WAL than it had when it was chosen as the primary");
     return true;
 }

@@ -113,15 +113,15 @@ static const char *
 why_short(const struct core *core, const struct others *o, struct own_wal own)
 {
     if (o->has_more) {
-        return "a standby has more";
+        return "a standby has more WAL";
     }
     /* Of a reign that is not opened here, the others have heard positions on a later timeline. */
     if (own_wal_lacks(own, core->state.position.written_lsn) ||
         (core->state.is_opened &&
          own_wal_lacks(own, max_lag_heard_lsn(core, core->durable.unasked)))) {
-        return "it had reported more";
+        return "it reported more WAL earlier";
     }
-    return core->mile.offer.end_lsn > own.end_lsn ? "a record is damaged" : NULL;
+    return core->mile.offer.end_lsn > own.end_lsn ? "a WAL record is damaged" : NULL;
 }
 
 /* A replay may begin on an older timeline, so only its end counts. */
@@ -140,17 +140,17 @@ static bool
 judge(struct core *core, struct effect_list *fx, const struct others *o, struct own_wal own)
 {
     if (rejoin_was_reset(&core->state, &core->pg)) {
-        note_lack(core, fx, "pg_resetwal has run on its data");
+        note_lack(core, fx, "pg_resetwal was run on its data");
         core->whole.has_other_records = true;
     } else if (core->durable.parted_lsn != 0) {
-        note_lack(core, fx, "they have other records than a standby");
+        note_lack(core, fx, "its WAL records differ from those of a standby");
         core->whole.has_other_records = true;
     } else if (is_of_older_timeline(core)) {
-        note_lack(core, fx, "they are of an older timeline");
+        note_lack(core, fx, "its data is from an older timeline");
     } else if (own.end_lsn != 0 && why_short(core, o, own) != NULL) {
         note_lack(core, fx, why_short(core, o, own));
     } else if (core->state.position.has_writer_lost_wal) {
-        note_lack(core, fx, "an earlier start has found that");
+        note_lack(core, fx, "this was detected during an earlier start");
     }
     return core->whole.lacking_reign == core->state.opened_reign;
 }
@@ -260,7 +260,7 @@ compare_content(struct core *core, struct effect_list *fx, const struct others *
     const enum digest_verdict verdict = digest_compare(core, fx, o->heard, o->n_heard, end_lsn);
 
     if (verdict == DIGEST_DIFFERS) {
-        rebuild_part(core, fx, core->digest.asked_lsn, "it has run without its agent");
+        rebuild_part(core, fx, core->digest.asked_lsn, "PostgreSQL was run without its agent");
     }
     return verdict != DIGEST_PENDING || wait_for(core, fx, "the other members");
 }
@@ -269,12 +269,12 @@ compare_content(struct core *core, struct effect_list *fx, const struct others *
 static bool
 go_on_without(struct core *core, struct effect_list *fx, const struct others *o, uint64_t end_lsn)
 {
-    static const char WHY[] = "it cannot compare its WAL with every member's";
+    static const char WHY[] = "it cannot compare its WAL with that of every member";
 
     if (core->raft.leader == 0) {
         return (sync_lets_start_alone(core) &&
                 (end_lsn == 0 || unasked_note(core, o->unasked, end_lsn))) ||
-               wait_for(core, fx, "the log");
+               wait_for(core, fx, "a majority of the members");
     }
     const bool may_renew = state_may_renew(&core->state, core->durable.id);
 
@@ -299,7 +299,7 @@ compare(struct core *core, struct effect_list *fx)
     const struct others o = ask_others(core, all, own);
 
     if (read == NULL && !is_reading_too_long(core)) {
-        return wait_for(core, fx, "its own disk");
+        return wait_for(core, fx, "its own WAL to be read");
     }
     if (!judge(core, fx, &o, own) && read != NULL &&
         (own.end_lsn == 0 || is_stop_on_record(core))) {
@@ -315,7 +315,7 @@ compare(struct core *core, struct effect_list *fx)
         if (o.unasked == 0 && !o.has_data && core->durable.parted_lsn == 0) {
             return true; /* these data are the only ones */
         }
-        vacate_begin(core, fx, 0, "its data lack WAL that it has written");
+        vacate_begin(core, fx, 0, "it has lost WAL that it wrote as the primary");
         return false;
     }
     return (read != NULL && (o.unasked == 0 || is_last_stop(core))) ||
@@ -398,7 +398,7 @@ whole_allows_standby(struct core *core, struct effect_list *fx)
         return true;
     }
     if (read == NULL) {
-        return wait_for(core, fx, "its own disk");
+        return wait_for(core, fx, "its own WAL to be read");
     }
     if (!rebuild_sees_primary(core) && (is_early || o.slow != NULL) && awaited(core, &o) != NULL) {
         return wait_for(core, fx, awaited(core, &o)->member->address);
