@@ -10,8 +10,8 @@
 #define LAG_LEAST (16U << 20)
 #define STEP_DOWN_SHOWN_MS 900000
 #define FREE_TO_DO                                                                                 \
-    "Enlarge the disk, remove other files from it, or DROP or TRUNCATE a table. Delete nothing "   \
-    "in PGDATA by hand."
+    "Enlarge the disk, remove other files from it, or DROP or TRUNCATE a table. Never delete "     \
+    "files in PostgreSQL's data directory (PGDATA) manually."
 
 /* The member whose disk has put the primary at that stage; NULL at any other stage. */
 static const struct picture_member *
@@ -53,9 +53,9 @@ add_short_standby(const struct finder *f, const struct picture_member *m, const 
                     m->name,
                     (unsigned long long)(m->status.disk_free >> 20),
                     backlog),
-        is_behind ? "Wait until that standby has caught up, and start any standby that is down. "
-                    "If the problem remains, enlarge that disk or remove other files from it. "
-                    "Delete nothing in PGDATA by hand."
+        is_behind ? "Wait until that standby has caught up, and start any standby that is down. If "
+                    "the problem remains, enlarge that disk or remove other files from it. Never "
+                    "delete files in PostgreSQL's data directory (PGDATA) manually."
                   : FREE_TO_DO,
         NULL);
 }
@@ -83,13 +83,13 @@ find_stage(const struct finder *f, enum room_stage stage, const char *what)
 void
 find_no_room(const struct finder *f)
 {
-    find_stage(f, ROOM_NO_ROWS, "Tables take no more rows");
+    find_stage(f, ROOM_NO_ROWS, "Hawser blocks statements that add rows");
 }
 
 void
 find_reserve_reached(const struct finder *f)
 {
-    find_stage(f, ROOM_NO_LARGE, "Large statements fail");
+    find_stage(f, ROOM_NO_LARGE, "Hawser blocks statements that write a lot of data");
 }
 
 void
@@ -104,7 +104,7 @@ find_failed_statements(const struct finder *f)
         }
         json_t *finding = finding_add(f,
                                       m->address,
-                                      "A statement%s%s has failed for want of room on %s",
+                                      "A statement%s%s failed because %s ran out of disk space",
                                       room->failed_in[0] != 0 ? " in the database " : "",
                                       room->failed_in,
                                       m->name);
@@ -112,11 +112,13 @@ find_failed_statements(const struct finder *f)
         finding_blame(finding, FINDING_CLUSTER);
         if (m->status.has_reserve) {
             finding_advise(finding,
-                           "Correct that statement, or enlarge the disks. The log has it:",
+                           "Change that statement so that it writes less data, or enlarge the "
+                           "disks. To find the statement in the log, run:",
                            "hactl log --postgres");
         } else {
             finding_advise(finding,
-                           "The next one could stop all writes. So that it fails alone, type:",
+                           "Another large statement could fill the disk and stop all writes. To "
+                           "reserve disk space so that only the large statement fails, run:",
                            "hactl settings set HA_STATEMENT_RESERVE=auto");
         }
     }
@@ -136,13 +138,15 @@ find_unknown_room(const struct finder *f)
             finding_advise(
                 finding_add(f,
                             m->address,
-                            "No statement is held to the room of %s: %s",
+                            "Hawser cannot stop a large statement from filling the disk of %s: %s",
                             m->name,
-                            st->is_room_unknown ? "its file system does not say how much is free"
-                                                : "ha_fence cannot watch this build of PostgreSQL"),
-                "Keep the data on a local file system such as ext4 or XFS (`df -T`), and use the "
-                "PostgreSQL of Hawser's image or of Debian. Or watch the free space yourself, and "
-                "type `hactl settings set HA_STATEMENT_RESERVE=off`.",
+                            st->is_room_unknown ? "its file system does not report the free space"
+                                                : "Hawser's module ha_fence cannot monitor writes "
+                                                  "in this build of PostgreSQL"),
+                "Store the data on a local file system such as ext4 or XFS (check with `df -T`), "
+                "and use the PostgreSQL from Hawser's image or from Debian. Or monitor the free "
+                "space yourself, and turn this protection off with `hactl settings set "
+                "HA_STATEMENT_RESERVE=off`.",
                 NULL);
         }
     }
@@ -165,13 +169,14 @@ find_step_down(const struct finder *f)
     finding_advise(
         finding_add(f,
                     core->config.address,
-                    "%s has handed over, because %s; %s is the primary",
+                    "%s has stopped being the primary, because %s. The new primary is %s",
                     core->config.name,
                     core->sick.left_verdict == HEALTH_DISK_LOW ? "its disk was nearly full"
-                                                               : "its data were damaged",
+                                                               : "it had corrupted data",
                     primary->name),
-        "On the former primary's machine, enlarge a full disk (`df -h`), or replace one that has "
-        "errors (`dmesg`). Delete nothing in PGDATA by hand. To see what happened when:",
+        "On the old primary's machine, enlarge the disk if it is full (`df -h`), or replace it if "
+        "it has errors (`dmesg`). Never delete files in PostgreSQL's data directory (PGDATA) "
+        "manually. To see the sequence of events, run:",
         "hactl events");
 }
 
@@ -186,10 +191,13 @@ find_full_standbys(const struct finder *f)
         if (m->is_fresh && st->pg.room.is_full && st->rule == RULE_STANDBY_DOES_NOT_START) {
             (void)snprintf(command, sizeof command, "hactl reinit %s --wait", m->name);
             finding_advise(
-                finding_add(
-                    f, m->address, "The disk of %s is full, so its standby is down", m->name),
-                "Enlarge that disk, or remove other files; the standby then starts by itself. If "
-                "the primary's data are smaller again, copy them anew:",
+                finding_add(f,
+                            m->address,
+                            "The disk of the standby %s is full, so PostgreSQL has stopped there",
+                            m->name),
+                "Enlarge that disk, or remove other files from it. The standby then starts "
+                "automatically. If the database on the primary has become smaller again, you can "
+                "instead replace the standby's data with a new copy:",
                 command);
         }
     }
@@ -204,11 +212,12 @@ find_ending_servers(const struct finder *f)
             finding_advise(
                 finding_add(f,
                             m->address,
-                            "PostgreSQL on %s ends soon after each start: FATAL: %s",
+                            "PostgreSQL on %s keeps exiting soon after it starts: FATAL: %s",
                             m->name,
                             m->status.pg.keeps_ending),
-                "Repair what that error names; `hactl log --postgres` has the details. If it is a "
-                "standby with damaged files, `hactl reinit NODE` copies the primary's data anew.",
+                "Fix the cause of that error. To see the details, run `hactl log --postgres`. If "
+                "the server is a standby with damaged files, `hactl reinit NODE` replaces its data "
+                "with a new copy from the primary.",
                 NULL);
         }
     }
@@ -229,13 +238,15 @@ find_orphaned_files(const struct finder *f)
         }
     }
     if (most != NULL) {
-        finding_advise(finding_add(f,
-                                   NULL,
-                                   "%llu MB of files on %s belong to no table",
-                                   (unsigned long long)(bytes >> 20),
-                                   most->name),
-                       "A crash or a failover has left them. To check them again on each member, "
-                       "and remove them, type:",
-                       "hactl scrub remove-orphans --wait");
+        finding_advise(
+            finding_add(
+                f,
+                NULL,
+                "%llu MB of disk space on %s is wasted by database files that no table uses",
+                (unsigned long long)(bytes >> 20),
+                most->name),
+            "A crash or a failover left these files behind. To check them again on each member and "
+            "remove them, run:",
+            "hactl scrub remove-orphans --wait");
     }
 }

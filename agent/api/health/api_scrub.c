@@ -72,18 +72,19 @@ api_scrub_put_metrics(struct metrics_page *page, const struct picture *p)
 
     metrics_gauge(page,
                   "hawser_scrub_age_seconds",
-                  "Since this member's data last passed a scrub, or else since initdb.",
+                  "Time since this member's data last passed a scrub (a check for corruption), or "
+                  "since initdb if it never has.",
                   age_s(p, facts->since_s));
     metrics_gauge(page,
                   "hawser_scrub_done_bytes",
-                  "Bytes that the scrub under way has read.",
+                  "Bytes that the running scrub has read.",
                   facts->done_bytes);
     metrics_gauge(page,
                   "hawser_scrub_total_bytes",
-                  "Bytes that it has to read, estimated; 0 if no scrub is under way.",
+                  "Estimated bytes that the running scrub has to read; 0 if no scrub is running.",
                   facts->total_bytes);
     metrics_gauge(page,
                   "hawser_scrub_failed",
-                  "1 if this member's last scrub was given up.",
+                  "1 if this member could not finish its last scrub.",
                   facts->failure[0] != 0);
 }

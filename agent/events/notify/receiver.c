@@ -166,7 +166,8 @@ read_mail(const char *line, struct receiver *r)
     read_parameter(line, "to", r->to);
     read_parameter(line, "from", r->from);
     if (!are_mail_addresses(r->to) || !are_mail_addresses(r->from) || strchr(r->from, ',')) {
-        return "mail needs ?from=ADDRESS&to=ADDRESS, with commas between several receivers";
+        return "an email URL needs ?from=ADDRESS&to=ADDRESS; separate several recipients with "
+               "commas";
     }
     return copy_url(line, path_of(line), r);
 }
@@ -236,19 +237,20 @@ find_mistake(const char *line, const struct receiver *r)
         return "what follows a # is never sent; remove it, or write %23";
     }
     if (has_second_url(line)) {
-        return "give each URL a line of its own; inside of one, write , ; | as %2C %3B %7C";
+        return "put each URL on its own line; inside a URL, write , ; | as %2C %3B %7C";
     }
     if (r->format == FORMAT_NTFY && memchr(path, '@', strcspn(path, "?")) != NULL) {
-        return "a topic has no @; " ESCAPES;
+        return "an ntfy topic cannot contain @; " ESCAPES;
     }
     if (r->format == FORMAT_MAIL && path[path[0] == '/'] != '?') {
-        return "mail takes no path; " ESCAPES;
+        return "an email URL cannot have a path; " ESCAPES;
     }
     if (r->format == FORMAT_MAIL && strchr(path, '&') != strrchr(path, '&')) {
-        return "mail takes only from= and to=, once each, with commas between several receivers";
+        return "an email URL allows only from= and to=, once each; separate several recipients "
+               "with commas";
     }
     if (r->format == FORMAT_TELEGRAM && strstr(strstr(path, "chat_id="), "&chat_id=") != NULL) {
-        return "Telegram takes one chat_id; give each chat a line of its own";
+        return "a Telegram URL allows only one chat_id; put each chat on its own line";
     }
     if (r->format == FORMAT_TELEGRAM && text_has_control(r->to)) {
         return "a Telegram chat_id can contain only printable ASCII characters";
@@ -264,7 +266,7 @@ read_line(const char *line, struct receiver *r)
 
     for (const char *at = line; *at != 0; at++) {
         if (*at <= ' ' || *at > '~') {
-            return "a URL is in ASCII and has no spaces; give each one a line of its own";
+            return "a URL must be ASCII and cannot contain spaces; put each URL on its own line";
         }
     }
     if (strstr(line, "://") == NULL || !read_host(line, host)) {
@@ -323,7 +325,7 @@ take_line(const char *text, size_t len, unsigned number, struct receivers *out)
             }
             out->at[out->n++] = r;
         } else {
-            fault = "too many URLs; allowed: 8";
+            fault = "too many URLs; the maximum is 8";
         }
     }
     explicit_bzero(line, sizeof line);
