@@ -98,7 +98,7 @@ outage_explain(const struct roster *roster, struct cluster_event *out)
         out->rule = RULE_NONE;
         (void)snprintf(why,
                        sizeof why,
-                       "%s is not ready: %s (rule %u)",
+                       "%s is not ready: %.300s (rule %u)",
                        roster_name(holder->member),
                        holder->status->why,
                        rule);

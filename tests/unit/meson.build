@@ -30,6 +30,7 @@ unit_tests = {
   'core/core_rest': [corelab_dep],
   'core/machine': [core_dep, docs_dep],
   'core/message': [core_dep, golden_dep],
+  'core/rule_texts': [corelab_dep],
   'core/bootstrap/found': [core_dep],
   'core/bootstrap/rebuild': [core_dep],
   'core/failover/core_accept': [corelab_dep],

@@ -323,7 +323,7 @@ find_wrong_gateways(const struct finder *f)
     const struct gateways_view *all = &f->picture->core->gateways;
 
     for (const struct gateway_view *g = all->at; g < all->at + all->n; g++) {
-        char what[GATEWAY_TEXT_MAX + 2];
+        char what[RULE_TEXT_MAX + 2];
 
         if (g->rule != RULE_NONE && !gateway_is_right(g) && serving_since(f).ms != 0) {
             (void)snprintf(what, sizeof what, ": %s", g->why);

@@ -31,8 +31,9 @@ with_whole_cause(const struct picture *p, const struct picture_member *m, const 
 {
     const char *why = m->status.why;
     const char *at = strstr(text, why);
+    const size_t size = strlen(why) + 1;
 
-    if (strlen(why) + 1 < sizeof m->status.why || at == NULL) {
+    if ((size != RULE_TEXT_MAX && size != RULE_TEXT_OLDER_MAX) || at == NULL) {
         return NULL;
     }
     const char *rest = strstr(api_last_failure(p, m), why + strlen(why) - CUT_OVERLAP);

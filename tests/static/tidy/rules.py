@@ -453,7 +453,7 @@ RULE_ENTRY = re.compile(r'^RULE\((\w+), (\d+), \w+,\s*((?:"(?:[^"\\]|\\.)*"\s*)+
 RULE_CALL = re.compile(
     r"\b((?:core|governor|gateway)_(?:explain|say)|effect_log(?:_text|_rule)?)\s*\(")
 RULE_COMPARED = re.compile(r"\b\w*rule\b\s*(?:[=!<>]=|=|<|>)[^;{}&|]*?\b[1-9]\d\d\b")
-WHY_MAX = 79  # bytes of store/state/state.h's HA_WHY_MAX, without its NUL
+WHY_MAX = 399  # bytes of agent/core/io/rule_limits.h's RULE_TEXT_MAX, without its NUL
 
 
 def arguments(code, at):
