@@ -6,7 +6,7 @@ hactl - show and control a Hawser PostgreSQL cluster
 
 # SYNOPSIS
 
-*hactl* _VERB_ [options]
+*hactl* _COMMAND_ [options]
 
 # DESCRIPTION
 
@@ -35,7 +35,7 @@ In a terminal, *hactl* asks for confirmation before a switchover, restart, reloa
 flush, recovery, expulsion or *edit-config*. Add *--force* to skip the question. If standard
 input or standard error is not a terminal, for example in a script, *hactl* does not ask.
 
-# VERBS
+# COMMANDS
 
 ; tools/dev/reference-pages --write makes this section and the next one.
 
