@@ -5,10 +5,10 @@ A page marks an output block with a comment on the line before it:
     <!-- output: NAME -->
     ```text
 
-The test that runs the command passes the real output to check_output(). Every line of the block must
-be a line of the real output, so a page may leave lines out and write "..." in their place. Numbers,
-units and the widths of columns may differ. tools/dev/refresh-manual rewrites the blocks that no
-longer match.
+The test that runs the command passes the real output to check_output(). Every line of the block
+must be a line of the real output, so a page may leave lines out and write "..." in their place.
+Numbers, units and the widths of columns may differ. tools/dev/refresh-manual rewrites the blocks
+that no longer match.
 """
 import pathlib
 import re

@@ -65,7 +65,7 @@ def a_clone_has_one_version_and_make_release_refuses_early(run):
     clone = clones.clone(run.dir)
     for path, pattern in (("Dockerfile", r"ARG VERSION=(.*)"),
                           ("debian/changelog", r"\A.*\((.*)\)"),
-                          ("CHANGELOG.md", r"(?s)\A.*?\n## (\S+)"),
+                          ("CHANGELOG.md", r"(?s)\A.*?\n## (\d\S+)"),
                           (clones.RELEASE, r"\d+\.\d+\.\d+"),
                           ("docs/install/debian.md", r"/srv/hawser-([\d.]+)")):
         found = set(re.findall(pattern, read(f"{clone}/{path}")))

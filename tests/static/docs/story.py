@@ -30,6 +30,7 @@ PARTS = {
         "swarm/a_drained_node_leaves_and_comes_back",
     ],
     ("docs/guide/maintenance.md", "Updating Hawser and PostgreSQL"): [
+        "deploy/release_files_are_made_again_beside_the_earlier_ones",
         "packages/a_stack_of_the_last_release_is_updated_taken_back_and_patched",
         "swarm/an_image_is_built_anew_and_deployed",
         "swarm/an_image_is_rolled_out_with_hand_over",

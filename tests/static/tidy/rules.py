@@ -240,8 +240,11 @@ def rule_width(tree):
             if len(line) > 100 and not is_table:
                 yield path, n, f"{len(line)} columns, 100 are allowed"
     for path in tree.named(".md"):
+        is_output = False
         for n, line in enumerate(tree.lines(path), 1):
-            if len(line) > 120 and not line.startswith("|"):  # a table row cannot be wrapped
+            is_output = line == "```text" or (is_output and line != "```")
+            # A program's output and a table row cannot be wrapped.
+            if len(line) > 120 and not is_output and not line.lstrip().startswith("|"):
                 yield path, n, f"{len(line)} columns, 120 are allowed"
 
 
