@@ -49,7 +49,9 @@ IN_CI = {
     "the scrub": ["rejoin a_scrub_reads_the_disk_and_leaves_the_cache_alone"],
     "failover after a freeze": ["integration agent_frozen"],
     "failover from a hung server": ["integration postmaster_stopped"],
-    "a full standby": ["accidents a_full_standby_stays_down_and_votes"],
+    "a full standby": ["accidents a_full_standby_stays_down_and_votes",
+                       "accidents a_spare_standby_fails_only_the_statement_that_fills_its_disk",
+                       "accidents temporary_and_unlogged_tables_need_no_space_on_standbys"],
     "failover from a full disk": ["integration disk_full"],
     "an orderly stop ahead of the standby": [
         "integration a_standby_without_the_end_of_an_orderly_stop_waits_for_the_primary"],
@@ -108,7 +110,8 @@ IN_CI = {
     "hooks and the webhook": [
         "events a_switchover_is_announced_once_although_receivers_fail_hang_and_flood"],
     "findings and notifications": [
-        "findings no_agent_is_green_without_a_gateway_or_while_writes_are_refused"],
+        "findings no_agent_is_green_without_a_gateway_or_while_writes_are_refused",
+        "findings a_url_with_an_unused_part_works_and_fails_only_the_test_message"],
     "rotation of secrets": ["security all_secrets_are_rotated_under_a_writer"],
     "status page": ["ui a_switchover_is_made_by_keyboard_and_shown_live",
                     "ui a_silent_agent_is_never_shown_as_fine"],
