@@ -17,15 +17,15 @@ tests:
           - exp_labels: {severity: critical, scope: s, code: no_gateway}
             exp_annotations:
               runbook_url: "troubleshooting.html#writes-stop"
-              summary: "applications cannot write to s: no_gateway"
-              description: "The first lines of hactl status say why, and what to type."
+              summary: "Applications cannot write to the cluster s: no_gateway"
+              description: "Run hactl status. Its first lines show the cause and what to do."
       - eval_time: 3m
         alertname: HawserFinding
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, code: stuck, subject: n1}
             exp_annotations:
               runbook_url: "troubleshooting.html#another-message"
-              summary: "s has the finding stuck: hactl status"
+              summary: "The cluster s reports the problem stuck. Run hactl status for details."
 
   - name: where an agent has findings, they alone decide
     interval: 15s
@@ -50,8 +50,8 @@ tests:
           - exp_labels: {severity: critical, scope: s, instance: a, code: sick}
             exp_annotations:
               runbook_url: "troubleshooting.html#sick-stuck-or-writes-fail"
-              summary: "the server of a hangs or is unreachable, or its disk is full or failing"
-              description: "hactl status says which."
+              summary: "PostgreSQL on a hangs or is unreachable, or its disk is full or failing"
+              description: "Run hactl status to see the cause and what to do."
 
   - name: b misses a change of the declared settings
     interval: 15s
@@ -66,7 +66,7 @@ tests:
           - exp_labels: {severity: warning, scope: s, instance: b}
             exp_annotations:
               runbook_url: "troubleshooting.html#members-do-not-find-each-other"
-              summary: "b has an older version of the declared settings"
+              summary: "b has not received the latest version of the cluster's settings"
 
   - name: the old data of a major upgrade are forgotten
     interval: 4m
@@ -80,7 +80,7 @@ tests:
           - exp_labels: {severity: warning, scope: s}
             exp_annotations:
               runbook_url: "troubleshooting.html#an-upgrade-is-not-finished"
-              summary: "s still keeps the data from before its major upgrade: hactl upgrade"
+              summary: "The cluster s still keeps the data from before its major PostgreSQL upgrade. Run hactl upgrade to see the next step."
 
   - name: a failover has left WAL behind; an hour later that is history
     interval: 1m
@@ -95,7 +95,7 @@ tests:
           - exp_labels: {severity: warning, scope: s}
             exp_annotations:
               runbook_url: "troubleshooting.html#the-last-failover-left-wal-behind"
-              summary: "a failover of s has lost WAL of the old primary: hactl history"
+              summary: "A failover in s left recent changes (WAL) behind on the old primary. Run hactl history for details."
 
   - name: a cluster that is well says nothing; a lag that is small does not either
     interval: 15s
@@ -138,8 +138,8 @@ tests:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-certificate-cannot-be-used-or-expires-soon"
-              summary: "a certificate of a cannot be used, or expires soon"
-              description: "hactl status names the file. Replace it before this agent starts again (rule 155)."
+              summary: "A TLS certificate on a is invalid or will expire soon"
+              description: "Run hactl status to see which file is affected. Replace it before that agent restarts (rule 155)."
 
   - name: a line of pg_hba is refused, and a declared database cannot be made
     interval: 15s
@@ -154,16 +154,16 @@ tests:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#the-status-warns-of-logins"
-              summary: "lines of pg_hba or pg_ident are not in force on a"
-              description: "hactl status names the line. Correct it (rule 620)."
+              summary: "Some access rules (pg_hba or pg_ident) were rejected and are not in effect on a"
+              description: "Run hactl status to see the invalid rule, and correct it (rule 620)."
       - eval_time: 6m
         alertname: HawserNotAsDeclared
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: b}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-role-or-database-is-not-as-declared"
-              summary: "b cannot make a role or database as it is declared"
-              description: "hactl status says why (rule 621)."
+              summary: "b cannot apply your definition of a role or database"
+              description: "Run hactl status to see why (rule 621)."
 
   - name: the archive of the primary has a hole
     interval: 15s
@@ -177,8 +177,8 @@ tests:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#wal-archiving-fails-or-the-archive-has-a-hole"
-              summary: "the WAL archive of a has a hole"
-              description: "No recovery from an older backup gets past it. Take a new base backup (rule 690)."
+              summary: "Part of the WAL is missing from the archive of a"
+              description: "A restore from an earlier backup cannot continue past the missing part. Take a new base backup (rule 690)."
 
   - name: one member cannot write its audit
     interval: 15s
@@ -192,8 +192,8 @@ tests:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#audit-not-written"
-              summary: "the audit of a is only in memory"
-              description: "hactl status names the file. Repair it before this agent restarts (rule 157)."
+              summary: "a cannot write its audit log, so new records exist only in memory"
+              description: "Run hactl status to see which file is affected. Repair it before that agent restarts (rule 157)."
 
   - name: one member waits long for its restart
     interval: 1m
@@ -207,8 +207,8 @@ tests:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-stop-restart-or-switchover-waits"
-              summary: "a still runs the programs or variables from before"
-              description: "hactl status says why the cluster cannot spare it for a restart."
+              summary: "a has not restarted yet, so an update or configuration change is not in effect"
+              description: "Hawser is delaying the restart, because the cluster still needs that member. Run hactl status to see why."
 
   - name: two clusters meet
     interval: 15s
@@ -222,8 +222,8 @@ tests:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#two-clusters"
-              summary: "an agent of another cluster speaks to a"
-              description: "Clients may get the wrong data. hactl status says which nodes those are (rule 872)."
+              summary: "An agent of a different Hawser cluster is contacting a"
+              description: "Clients may connect to the wrong database. Run hactl status to see which machines belong to the other cluster (rule 872)."
 
   - name: somebody speaks under a false name, and a member is expelled
     interval: 15s
@@ -238,16 +238,16 @@ tests:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#members-do-not-find-each-other"
-              summary: "somebody with the cluster's secret speaks to a under a false name"
-              description: "hactl status says who; docs/reference/rules.md what to do (rule 160)."
+              summary: "A host that knows the cluster's secret contacts a and falsely claims to be a member"
+              description: "Run hactl status to see its address. For advice, see rule 160 in docs/reference/rules.md."
       - eval_time: 5m
         alertname: HawserMemberExpelled
         exp_alerts:
           - exp_labels: {severity: warning, scope: s}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-member-has-not-joined-or-is-no-longer-declared"
-              summary: "a declared member is expelled"
-              description: "Rotate all secrets; then hactl readmit it, or take it off the lists."
+              summary: "A machine in the list of members was expelled and cannot rejoin"
+              description: "Replace all secrets. Then run hactl readmit for that machine, or remove it from the list of members."
 
   - name: disks fill, and vacuum is held back
     interval: 1m
@@ -265,7 +265,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, code: disk_fills}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-disk-fills"
-              summary: "a disk of a is nearly full, or will be: hactl status"
+              summary: "A disk of a is nearly full or is filling steadily. Run hactl status for details."
       - {eval_time: 2m, alertname: HawserSlotKeepsWal}
       - eval_time: 4m
         alertname: HawserSlotKeepsWal
@@ -273,7 +273,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, code: slot_keeps_wal}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-replication-slot-keeps-wal"
-              summary: "a replication slot keeps much WAL on a: hactl status"
+              summary: "A replication slot keeps a lot of WAL on a, which can fill the disk. Run hactl status for details."
       - {eval_time: 2m, alertname: HawserWalUnarchived}
       - eval_time: 4m
         alertname: HawserWalUnarchived
@@ -281,7 +281,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, code: wal_unarchived}
             exp_annotations:
               runbook_url: "troubleshooting.html#wal-waits-for-the-archive"
-              summary: "WAL that is not archived gathers on a: hactl status"
+              summary: "WAL that has not been archived is accumulating on a. Run hactl status for details."
       - {eval_time: 2m, alertname: HawserVacuumHeldBack}
       - eval_time: 4m
         alertname: HawserVacuumHeldBack
@@ -289,7 +289,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, code: xmin_held}
             exp_annotations:
               runbook_url: "troubleshooting.html#something-holds-back-vacuum"
-              summary: "something holds back vacuum on a: hactl status"
+              summary: "An old transaction or a replication slot blocks vacuum on a. Run hactl status for details."
       - {eval_time: 2m, alertname: HawserWraparound}
       - eval_time: 4m
         alertname: HawserWraparound
@@ -297,7 +297,7 @@ tests:
           - exp_labels: {severity: critical, instance: a, code: multixact_wraparound}
             exp_annotations:
               runbook_url: "troubleshooting.html#wraparound-comes-near"
-              summary: "a is on its way to wraparound: hactl status"
+              summary: "a is running out of transaction or multixact IDs, which would stop all writes. Run hactl status for details."
 
   - name: the state disk of one member fills
     interval: 15s
@@ -311,8 +311,8 @@ tests:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#state-disk-low"
-              summary: "the disk of HA_STATE_DIR of a is nearly full"
-              description: "Free space there: when it is full, the agent ends, and its PostgreSQL with it (rule 152)."
+              summary: "The disk with the agent's state directory (HA_STATE_DIR) on a is nearly full"
+              description: "Free space on that disk. When it is full, the Hawser agent and its PostgreSQL server stop (rule 152)."
 
   - name: the drill of one cluster fails, and the backups of another are old
     interval: 1m
@@ -329,16 +329,16 @@ tests:
           - exp_labels: {severity: warning, scope: s, kind: drill}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-backup-fails-or-is-overdue"
-              summary: "the last drill of s has failed"
-              description: "hactl status says why, and what to do (rules 730, 732, 733)."
+              summary: "The last backup job of the kind drill has failed in s"
+              description: "Run hactl status to see the cause and what to do (rules 730, 732, 733)."
       - eval_time: 3m
         alertname: HawserBackupOverdue
         exp_alerts:
           - exp_labels: {severity: critical, scope: t}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-backup-fails-or-is-overdue"
-              summary: "the last good backup of t is older than HA_BACKUP_MAX_AGE"
-              description: "Run hactl backup, and read what it says (rule 731)."
+              summary: "The last successful backup of t is older than HA_BACKUP_MAX_AGE"
+              description: "Run hactl backup to take a backup now, and read any error that it prints (rule 731)."
 
   - name: one archiver fails, another one only for a moment
     interval: 15s
@@ -353,7 +353,7 @@ tests:
             exp_annotations:
               runbook_url: "troubleshooting.html#wal-archiving-fails-or-the-archive-has-a-hole"
               summary: "WAL archiving fails or hangs on a"
-              description: "PostgreSQL's log has the output of archive_command. Until it works, pg_wal grows (rule 640)."
+              description: "The directory pg_wal grows until archiving works again. See PostgreSQL's log for the output of archive_command (rule 640)."
 
   - name: one member keeps diverged commits, another has no room for them
     interval: 15s
@@ -368,16 +368,16 @@ tests:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#commits-are-not-in-the-clusters-history"
-              summary: "a has commits that are not in the cluster's history"
-              description: "hactl diverged lists them, until you discard them (rule 740)."
+              summary: "a has commits that are missing from the current database after a failover"
+              description: "Run hactl diverged to list them. Copy back what you need, and then discard them to clear this alert (rule 740)."
       - eval_time: 1m
         alertname: HawserCommitsNotSaved
         exp_alerts:
           - exp_labels: {severity: critical, scope: s, instance: b}
             exp_annotations:
               runbook_url: "troubleshooting.html#commits-are-not-in-the-clusters-history"
-              summary: "b cannot save diverged commits, and does not rejoin"
-              description: "hactl diverged says why, and what to do (rule 741)."
+              summary: "b does not rejoin the cluster, because it cannot save the commits that a failover left behind"
+              description: "Run hactl diverged to see the cause and what to do (rule 741)."
 
   - name: a new primary lacks a logical slot
     interval: 15s
@@ -392,7 +392,7 @@ tests:
             exp_annotations:
               runbook_url: "troubleshooting.html#a-replication-slot-is-lost"
               summary: "a has lost a replication slot"
-              description: "Its consumer gets no changes. hactl status names the slot (rule 745 or 860)."
+              description: "The program that reads the slot no longer receives changes from that server. Run hactl status to see which slot (rule 745 or 860)."
 
   - name: one member lacks an extension
     interval: 15s
@@ -406,8 +406,8 @@ tests:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-member-lacks-something"
-              summary: "a cannot run the whole database"
-              description: "hactl status names what it lacks."
+              summary: "a lacks something that the database needs, such as the files of an extension"
+              description: "Queries that need it fail on that server. Run hactl status to see what is missing."
 
   - name: one member has damaged data
     interval: 15s
@@ -421,8 +421,8 @@ tests:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-member-has-damaged-data"
-              summary: "a has damaged data"
-              description: "hactl status names the place, and the command that repairs it (rule 880)."
+              summary: "a has corrupted data"
+              description: "Run hactl status to see where the corruption is and how to repair it (rule 880)."
 
   - name: one member has given up its scrub
     interval: 15s
@@ -436,8 +436,8 @@ tests:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-scrub-was-given-up"
-              summary: "a cannot check its data for damage"
-              description: "hactl scrub says why (rule 883)."
+              summary: "a could not finish its background check for corrupted data"
+              description: "Run hactl scrub to see why (rule 883)."
 
   - name: one member has another C library
     interval: 15s
@@ -451,8 +451,8 @@ tests:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#collation-version-differs"
-              summary: "a sorts text with another library than its indexes"
-              description: "Indexes on text may give wrong answers there. hactl status says what to do (rules 765 and 766)."
+              summary: "a sorts text with a different collation library than the one that built its indexes"
+              description: "Indexes on text columns may return wrong results on that server. Run hactl status to see what to do (rules 765 and 766)."
 
   - name: nobody takes writes, an agent is silent, the others miss it
     interval: 15s
@@ -473,23 +473,23 @@ tests:
           - exp_labels: {severity: critical, scope: s}
             exp_annotations:
               runbook_url: "troubleshooting.html#there-is-no-primary"
-              summary: "no member of s takes writes"
-              description: "Under HA_FAILOVER=declared another primary must be declared. hactl leader says why, and what to type."
+              summary: "No member of s accepts writes"
+              description: "Run hactl leader to see the cause and what to do. With HA_FAILOVER=declared, you must choose a new primary yourself."
       - eval_time: 2m
         alertname: HawserAgentAway
         exp_alerts:
           - exp_labels: {severity: warning, job: hawser, instance: c}
-            exp_annotations: {runbook_url: "troubleshooting.html#a-member-does-not-answer", summary: "the agent c does not answer"}
+            exp_annotations: {runbook_url: "troubleshooting.html#a-member-does-not-answer", summary: "The Hawser agent c does not respond to Prometheus"}
       - eval_time: 2m
         alertname: HawserMemberUnheard
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
-            exp_annotations: {runbook_url: "troubleshooting.html#a-member-does-not-answer", summary: "a does not hear of 1 members"}
+            exp_annotations: {runbook_url: "troubleshooting.html#a-member-does-not-answer", summary: "a cannot reach 1 of the other members"}
       - eval_time: 2m
         alertname: HawserReaderUnheard
         exp_alerts:
           - exp_labels: {severity: warning, scope: s}
-            exp_annotations: {runbook_url: "troubleshooting.html#a-member-does-not-answer", summary: "2 readers of s do not answer"}
+            exp_annotations: {runbook_url: "troubleshooting.html#a-member-does-not-answer", summary: "The cluster s cannot reach 2 of its read replicas"}
 
   - name: somebody set synchronous_commit = off for the whole server
     interval: 15s
@@ -502,8 +502,8 @@ tests:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#not-guaranteed"
-              summary: "commits of a do not wait for standbys as HA_SYNC says"
-              description: "Somebody changed synchronous_standby_names or synchronous_commit. hactl guarantee says which."
+              summary: "Commits on a do not wait for standbys, although HA_SYNC requires it"
+              description: "A failover could lose commits, because synchronous_standby_names or synchronous_commit was changed. Run hactl guarantee to see which."
 
   - name: one waits for standbys, one goes on without, the server of a third does not start
     interval: 15s
@@ -518,32 +518,32 @@ tests:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#commits-wait"
-              summary: "commits of a wait for standbys that do not stream"
-              description: "HA_SYNC wants them. Start the standbys that are away: hactl status."
+              summary: "Commits on a hang, because too few standbys are replicating"
+              description: "Synchronous replication (HA_SYNC) needs those standbys. Run hactl status, and start the standbys that are down."
       - eval_time: 2m
         alertname: HawserNotSynchronous
         exp_alerts:
           - exp_labels: {severity: warning, scope: t, instance: b}
             exp_annotations:
               runbook_url: "troubleshooting.html#not-guaranteed"
-              summary: "commits of b are on no standby, though HA_SYNC is on"
-              description: "hactl guarantee says why."
+              summary: "New commits on b are not confirmed by any standby, although HA_SYNC is on"
+              description: "A failover could lose those commits. Run hactl guarantee to see why."
       - eval_time: 2m
         alertname: HawserServerAmiss
         exp_alerts:
           - exp_labels: {severity: critical, scope: u, instance: c}
             exp_annotations:
               runbook_url: "troubleshooting.html#another-message"
-              summary: "the server of c needs an operator: rule 329"
-              description: "Data, disk, start or copy: hactl explain says which, docs/reference/rules.md what to do."
+              summary: "PostgreSQL on c has a problem that needs an administrator (rule 329)"
+              description: "There is a problem with its data or disk, or with starting or copying the database. Run hactl explain to see the cause. For advice, see docs/reference/rules.md."
       - eval_time: 2m # no agent answers at all
         alertname: HawserNoPrimary
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
               runbook_url: "troubleshooting.html#there-is-no-primary"
-              summary: "no member takes writes"
-              description: "Under HA_FAILOVER=declared another primary must be declared. hactl leader says why, and what to type."
+              summary: "No member accepts writes"
+              description: "Run hactl leader to see the cause and what to do. With HA_FAILOVER=declared, you must choose a new primary yourself."
 
   - name: two say that they are the primary, for a scrape and for long
     interval: 15s
@@ -558,8 +558,8 @@ tests:
           - exp_labels: {severity: critical, scope: s}
             exp_annotations:
               runbook_url: "troubleshooting.html#two-primaries"
-              summary: "two members of s say that they are the primary"
-              description: "For the time of a scrape that is possible: their clocks are read at different moments. For longer it is not."
+              summary: "Two members of s report that they are the primary"
+              description: "This is harmless for a single scrape, because Prometheus reads the members at different moments. If it lasts, check whether two clusters have the same HA_SCOPE, or whether members that you declared dead in a forced recovery are still running."
 
   - name: a standby stopped streaming and falls behind; paused for an hour; lines of the log are lost
     interval: 15s
@@ -580,25 +580,25 @@ tests:
           - exp_labels: {severity: warning, scope: s, instance: b}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-standby-does-not-follow"
-              summary: "the standby b does not stream"
-              description: "hactl explain says what it is doing."
+              summary: "The standby b is not replicating from the primary"
+              description: "Its copy of the data is falling behind. Run hactl explain to see why."
       - {eval_time: 15m, alertname: HawserStandbyLags}  # 60 MB
       - eval_time: 20m
         alertname: HawserStandbyLags
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: b}
-            exp_annotations: {runbook_url: "troubleshooting.html#a-standby-does-not-follow", summary: "the standby b is 80MiB behind"}
+            exp_annotations: {runbook_url: "troubleshooting.html#a-standby-does-not-follow", summary: "The standby b is 80MiB behind the primary"}
       - {eval_time: 50m, alertname: HawserPaused}
       - eval_time: 61m
         alertname: HawserPaused
         exp_alerts:
           - exp_labels: {severity: warning, scope: s}
-            exp_annotations: {runbook_url: "troubleshooting.html#paused", summary: "s has been paused for an hour: nobody takes over"}
+            exp_annotations: {runbook_url: "troubleshooting.html#paused", summary: "The cluster s has been paused for an hour, so no failover can happen. Run hactl resume to end the pause."}
       - eval_time: 2m
         alertname: HawserLogLost
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
-            exp_annotations: {runbook_url: "troubleshooting.html#log-lines-are-lost", summary: "a loses lines of its log: its reader is slow"}
+            exp_annotations: {runbook_url: "troubleshooting.html#log-lines-are-lost", summary: "a is dropping log lines, because the program that collects its log is too slow"}
 
   - name: nobody could take over, and a member waits for an operator; two members never could
     interval: 15s
@@ -616,16 +616,16 @@ tests:
           - exp_labels: {severity: warning, scope: s}
             exp_annotations:
               runbook_url: "troubleshooting.html#not-ready-for-a-failover"
-              summary: "s is not ready for a failover"
-              description: "The second line of hactl status says why."
+              summary: "The cluster s is not ready for a failover"
+              description: "Writes would stop if the primary failed now. Run hactl status: its second line shows why."
       - eval_time: 6m
         alertname: HawserWaitsForOperator
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#another-message"
-              summary: "a waits for an operator"
-              description: "hactl explain says what to do."
+              summary: "a cannot continue until an administrator acts"
+              description: "Run hactl explain to see what to do."
 
   - interval: 1m
     input_series:
@@ -638,7 +638,7 @@ tests:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-setting-is-refused"
-              summary: "a runs with other settings than wanted, or unsafe ones: rule 600"
+              summary: "a is not using the PostgreSQL settings that you configured, or is using unsafe ones: rule 600"
       - {eval_time: 23h, alertname: HawserRestartPending, exp_alerts: []}
       - eval_time: 1445m
         alertname: HawserRestartPending
@@ -646,7 +646,7 @@ tests:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#pending-restart"
-              summary: "a setting of a has waited for a day: hactl restart --pending"
+              summary: "A changed setting on a has been waiting for a restart for a day. Run hactl restart --pending."
 
   - interval: 1m
     input_series:
@@ -660,7 +660,7 @@ tests:
           - exp_labels: {severity: warning, scope: s}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-scheduled-action-was-missed"
-              summary: "a scheduled switchover or restart of s has not happened: hactl status says why"
+              summary: "A scheduled switchover or restart in s did not happen. Run hactl status to see why."
 
   - interval: 1m
     input_series:
@@ -673,7 +673,7 @@ tests:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-secret-is-refused-or-has-two-generations"
-              summary: "a refuses a secret's file, and would not start again with it"
+              summary: "The Hawser agent on a rejected a secret file, and would fail to restart with it"
       - {eval_time: 1h, alertname: HawserRotationUnfinished, exp_alerts: []}
       - eval_time: 125m
         alertname: HawserRotationUnfinished
@@ -681,7 +681,7 @@ tests:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-secret-is-refused-or-has-two-generations"
-              summary: "a has accepted two generations of a secret for two hours"
+              summary: "A secret rotation is unfinished: a has accepted both the old and the new secret for two hours"
 
   - interval: 10s
     input_series:
@@ -693,8 +693,8 @@ tests:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#writes-stop-for-moments-on-a-busy-machine"
-              summary: "the lease of a ran out: it refuses clients"
-              description: "Check the load and the network of that machine; on a starved one raise HA_LEASE_MS."
+              summary: "The primary a refuses clients, because it did not renew its lease with the other members in time"
+              description: "Check the load and the network of that machine. If it is often overloaded, raise HA_LEASE_MS."
 
   - interval: 1m
     input_series:
@@ -707,14 +707,14 @@ tests:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-stop-restart-or-switchover-waits"
-              summary: "a stopped its primary while a gateway was busy or silent"
+              summary: "a stopped its primary before a gateway had paused its clients, so some clients may have received errors"
       - eval_time: 5m
         alertname: HawserWorkPutOff
         exp_alerts:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-stop-restart-or-switchover-waits"
-              summary: "long transactions keep putting off a switchover or restart of a"
+              summary: "A switchover or restart of a was postponed repeatedly because of long transactions"
 
   - interval: 1m
     input_series:
@@ -727,7 +727,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, reason: crowded}
             exp_annotations:
               runbook_url: "troubleshooting.html#http-clients-are-refused"
-              summary: "a refuses or delays many HTTP clients: crowded"
+              summary: "The Hawser agent a refuses or delays many HTTP clients: crowded"
 
   - name: a hook of a fails once
     interval: 1m
@@ -741,7 +741,7 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-hook-fails"
-              summary: "a hook or the webhook of a has failed: hactl status"
+              summary: "A hook script or the webhook has failed on a. Run hactl status for details."
       - {eval_time: 25m, alertname: HawserHookFails}
 
   - name: b is delayed and does not stream for now; c streams from the primary instead of its upstream
@@ -762,8 +762,8 @@ tests:
           - exp_labels: {severity: warning, scope: s, instance: c}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-setting-is-refused"
-              summary: "the agent of c leaves out a setting"
-              description: "hactl status says why."
+              summary: "The Hawser agent on c ignores an invalid setting"
+              description: "Run hactl status to see which setting to correct."
       - {eval_time: 9m, alertname: HawserStandbyDoesNotStream}
       - {eval_time: 9m, alertname: HawserStandbyLags}
       - {eval_time: 4m, alertname: HawserTagNotInForce}
@@ -773,8 +773,8 @@ tests:
           - exp_labels: {severity: warning, scope: s, instance: c}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-standby-does-not-follow"
-              summary: "the standby c does not use its upstream or its delay"
-              description: "hactl status says why."
+              summary: "The standby c is not using its configured upstream server or replay delay"
+              description: "Run hactl status to see why."
 
   - name: two healthy clusters on the same machines are not taken for one
     interval: 15s
@@ -813,8 +813,8 @@ tests:
           - exp_labels: {severity: critical, scope: t}
             exp_annotations:
               runbook_url: "troubleshooting.html#there-is-no-primary"
-              summary: "no member of t takes writes"
-              description: "Under HA_FAILOVER=declared another primary must be declared. hactl leader says why, and what to type."
+              summary: "No member of t accepts writes"
+              description: "Run hactl leader to see the cause and what to do. With HA_FAILOVER=declared, you must choose a new primary yourself."
 
   - name: of two clusters, one falls silent altogether
     interval: 15s
@@ -828,16 +828,16 @@ tests:
           - exp_labels: {severity: critical, scope: t}
             exp_annotations:
               runbook_url: "troubleshooting.html#there-is-no-primary"
-              summary: "no member of t takes writes"
-              description: "Under HA_FAILOVER=declared another primary must be declared. hactl leader says why, and what to type."
+              summary: "No member of t accepts writes"
+              description: "Run hactl leader to see the cause and what to do. With HA_FAILOVER=declared, you must choose a new primary yourself."
       - eval_time: 70m
         alertname: HawserNoPrimary
         exp_alerts:
           - exp_labels: {severity: critical, scope: t}
             exp_annotations:
               runbook_url: "troubleshooting.html#there-is-no-primary"
-              summary: "no member of t takes writes"
-              description: "Under HA_FAILOVER=declared another primary must be declared. hactl leader says why, and what to type."
+              summary: "No member of t accepts writes"
+              description: "Run hactl leader to see the cause and what to do. With HA_FAILOVER=declared, you must choose a new primary yourself."
 
   - name: of two clusters, one is starved, sick and left as it is
     interval: 15s
@@ -863,40 +863,40 @@ tests:
           - exp_labels: {severity: warning, scope: t, instance: b}
             exp_annotations:
               runbook_url: "troubleshooting.html#writes-stop-for-moments-on-a-busy-machine"
-              summary: "the lease of b was renewed late, or not at all"
-              description: "Check the load and the network of that machine; on a starved one raise HA_LEASE_MS."
+              summary: "The primary b renewed its lease with the other members late, or not at all"
+              description: "Writes stop when the lease expires. Check the load and the network of that machine. If it is often overloaded, raise HA_LEASE_MS."
       - eval_time: 10m
         alertname: HawserRaftUnsteady
         exp_alerts:
           - exp_labels: {severity: warning, scope: t}
             exp_annotations:
               runbook_url: "troubleshooting.html#members-do-not-find-each-other"
-              summary: "the agents of t keep electing leaders"
-              description: "Check the network between them, and the disks of HA_STATE_DIR."
+              summary: "The Hawser agents of t keep electing new Raft leaders"
+              description: "Check the network between the machines, and the disks that hold HA_STATE_DIR."
       - eval_time: 2m
         alertname: HawserSick
         exp_alerts:
           - exp_labels: {severity: critical, scope: t, instance: b}
             exp_annotations:
               runbook_url: "troubleshooting.html#sick-stuck-or-writes-fail"
-              summary: "the server of b hangs or is unreachable, or its disk is full or failing"
-              description: "hactl status says which."
+              summary: "PostgreSQL on b hangs or is unreachable, or its disk is full or failing"
+              description: "Run hactl status to see the cause and what to do."
       - eval_time: 6m
         alertname: HawserGatewayWrong
         exp_alerts:
           - exp_labels: {severity: warning, scope: t}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-gateway-that-serves-nobody"
-              summary: "a Pgpool-II of t is not reached, or has a wrong view"
-              description: "hactl gateway says which."
+              summary: "A Pgpool-II gateway of t is unreachable, or has wrong information about the servers"
+              description: "Run hactl gateway to see which gateway is affected."
       - eval_time: 61m
         alertname: HawserDrift
         exp_alerts:
           - exp_labels: {severity: warning, scope: t}
             exp_annotations:
               runbook_url: "troubleshooting.html#the-deployment-differs-from-the-cluster"
-              summary: "t has differed from its declaration for an hour"
-              description: "The warnings of hactl status say what to do."
+              summary: "For an hour, the configuration in effect in t has differed from the one that you deployed"
+              description: "Run hactl status, and follow the advice in its warnings."
 
   - name: too few gateways are told, but not of a single machine or a cluster without any
     interval: 1m
@@ -922,32 +922,32 @@ tests:
           - exp_labels: {severity: critical, scope: none}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-gateway-that-serves-nobody"
-              summary: "no gateway of none serves"
-              description: "hactl gateway says why."
+              summary: "No gateway of none can connect applications to the primary"
+              description: "Run hactl gateway to see why."
       - eval_time: 16m
         alertname: HawserGatewayCanLoseWrites
         exp_alerts:
           - exp_labels: {severity: warning, scope: single}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-gateway-can-lose-writes"
-              summary: "a Pgpool-II of single can lose writes"
-              description: "Update the gateway, or remove the setting that its log names."
+              summary: "A Pgpool-II gateway of single runs in a mode that can lose writes"
+              description: "Update the gateway, or remove the setting that its log reports as the cause."
       - eval_time: 3m
         alertname: HawserGatewayFull
         exp_alerts:
           - exp_labels: {severity: warning, scope: single}
             exp_annotations:
               runbook_url: "troubleshooting.html#too-many-clients"
-              summary: "a Pgpool-II of single turns clients away"
-              description: "Make their pools smaller, or raise PGPOOL_NUM_INIT_CHILDREN and max_connections."
+              summary: "A Pgpool-II gateway of single is full and refuses new clients"
+              description: "Make the applications' connection pools smaller, or raise PGPOOL_NUM_INIT_CHILDREN and max_connections."
       - eval_time: 11m
         alertname: HawserOneGateway
         exp_alerts:
           - exp_labels: {severity: warning, scope: one}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-gateway-that-serves-nobody"
-              summary: "only one Pgpool-II of one serves"
-              description: "Its clients depend on its node. hactl gateway shows the others."
+              summary: "Only one Pgpool-II gateway of one is working"
+              description: "Its clients cannot connect if its machine fails. Run hactl gateway to check the other gateways."
 
   - name: a standby cluster needs no primary, but another site that it follows
     interval: 15s
@@ -966,13 +966,13 @@ tests:
           - exp_labels: {severity: critical, scope: s, instance: a}
             exp_annotations:
               runbook_url: "troubleshooting.html#the-other-site-is-not-followed"
-              summary: "s does not follow the other site, or is far behind"
-              description: "hactl status says why. A loss of the other site would lose what it writes meanwhile."
+              summary: "The standby cluster s is not replicating from the other site, or is far behind"
+              description: "If the other site were lost, its latest commits would be lost too. Run hactl status to see the cause."
       - eval_time: 1m
         alertname: HawserBothSitesWrite
         exp_alerts:
           - exp_labels: {severity: critical, scope: t, instance: b}
             exp_annotations:
               runbook_url: "troubleshooting.html#two-primaries"
-              summary: "t takes writes, and so does the other site"
-              description: "Run hactl demote-cluster at the site that clients are not to use (rule 787)."
+              summary: "The cluster t and the other site both accept writes"
+              description: "Their data is diverging. Run hactl demote-cluster at the site that applications should not use (rule 787)."
