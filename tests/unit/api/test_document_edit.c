@@ -245,6 +245,18 @@ quotes_and_keywords_give_the_clean_result_or_a_cause(void **unused)
     }
 }
 
+static void
+a_value_whose_stored_spelling_is_longer_keeps_the_next_lines(void **unused)
+{
+    (void)unused;
+    assert_int_equal(apply_text(page(),
+                                "[agent]\nHA_SCRUB_EVERY = 4w\nHA_START_TIMEOUT_MS = 5m\n"
+                                "[hba]\nhost all intern all reject\n"),
+                     200);
+    assert_shown("[hba]\nhost all intern all reject\n\n"
+                 "[agent]\nHA_SCRUB_EVERY = 28d\nHA_START_TIMEOUT_MS = 300000\n");
+}
+
 /* An earlier version took these as they stood. */
 static void
 what_is_shown_is_read_back_unchanged(void **unused)
@@ -367,6 +379,7 @@ main(void)
         cmocka_unit_test_setup(a_request_that_is_wrong_anywhere_changes_nothing, begin),
         cmocka_unit_test_setup(a_text_is_read_as_postgresql_would_and_a_fault_has_its_line, begin),
         cmocka_unit_test_setup(quotes_and_keywords_give_the_clean_result_or_a_cause, begin),
+        cmocka_unit_test_setup(a_value_whose_stored_spelling_is_longer_keeps_the_next_lines, begin),
         cmocka_unit_test(what_is_shown_is_read_back_unchanged),
         cmocka_unit_test_setup(lines_end_up_in_the_order_of_the_text, begin),
         cmocka_unit_test_setup(two_editors_are_merged_unless_they_changed_the_same, begin),

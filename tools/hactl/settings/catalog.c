@@ -138,7 +138,7 @@ join_options(const struct context *c, const char *section)
         free(value);
         return NULL;
     }
-    document_fold_keywords(section, "", value);
+    document_fold_keywords(section, value);
     return value;
 }
 

@@ -272,19 +272,22 @@ fold(char *text)
     return text;
 }
 
+const char *
+document_canonical(const char *section, const char *name, const char *value)
+{
+    const struct document_entry entry = {document_section_of(section), "", name, value};
+
+    return entry.section == DOCUMENT_AGENT ? spelling_canonical(name, value)
+           : entry.section == DOCUMENT_TAG ? tag_canonical(&entry)
+                                           : value;
+}
+
 void
-document_fold_keywords(const char *section, const char *name, char *value)
+document_fold_keywords(const char *section, char *value)
 {
     bool is_in_quotes = false;
     bool is_keyword = true;
 
-    /* An agent before 0.3.0 stores what it gets. No canonical spelling is a longer one. */
-    const struct document_entry entry = {document_section_of(section), "", name, value};
-    const char *canonical = entry.section == DOCUMENT_AGENT ? spelling_canonical(name, value)
-                            : entry.section == DOCUMENT_TAG ? tag_canonical(&entry)
-                                                            : value;
-
-    memmove(value, canonical, strlen(canonical) + 1);
     for (char *c = value; is_of_options(section) && *c != 0; c++) {
         is_in_quotes ^= *c == '"';
         if (!is_in_quotes && (*c == ' ' || *c == '\t')) {
@@ -371,7 +374,7 @@ read_value(struct reader *r, const char *name, char **value)
         return "a quoted value ends with its closing quote; a quote inside it is written twice";
     }
     note_doubt(r, unquote(text, '\'') ? NULL : doubt_of_value(r->section, name, text));
-    document_fold_keywords(r->section, name, text);
+    document_fold_keywords(r->section, text);
     return NULL;
 }
 
@@ -424,6 +427,7 @@ read_entry(struct reader *r, char *line)
             return fault;
         }
     }
+    const char *canonical = document_canonical(r->section, name, value);
     json_t *key = json_sprintf("%s %s %s", r->section, r->scope, name);
     const bool is_twice =
         key != NULL && name[0] != 0 && json_object_get(r->seen, json_string_value(key)) != NULL;
@@ -436,7 +440,7 @@ read_entry(struct reader *r, char *line)
     /* clang-format off */
     if (json_array_append_new(json_object_get(r->page, "entries"),
                               json_pack("{s:s, s:s, s:s, s:s}", "section", r->section,
-                                        "scope", r->scope, "name", name, "value", value)) != 0) {
+                                        "scope", r->scope, "name", name, "value", canonical)) != 0) {
         /* clang-format on */
         return "it is not UTF-8";
     }
