@@ -10,7 +10,7 @@
 #define MOST (UINT64_C(1) << 50)
 #define DECIMALS_MAX 2 /* with three, the point may separate thousands */
 
-/* Of each kind, the largest comes first. */
+/* Of each kind, the largest comes first. The last word of a unit of time is its plural. */
 static const struct unit {
     enum units_kind kind;
     uint64_t factor;
@@ -27,7 +27,18 @@ static const struct unit {
     {UNITS_SECONDS, 3600, "h", "h hr hrs hour hours"},
     {UNITS_SECONDS, 60, "min", "m min mins minute minutes"},
     {UNITS_SECONDS, 1, "s", "s sec secs second seconds"},
+    {UNITS_MILLISECONDS, 1, NULL, "ms msec msecs millisecond milliseconds"},
 };
+
+/* Returns 0 for a unit that this kind of value does not have. */
+static uint64_t
+factor_for(enum units_kind kind, const struct unit *u)
+{
+    if (kind == UNITS_MILLISECONDS && u->kind == UNITS_SECONDS) {
+        return 1000 * u->factor;
+    }
+    return u->kind == kind ? u->factor : 0;
+}
 
 /* Its factor, or 0. A span with a capital M may be meant as months. */
 static uint64_t
@@ -40,12 +51,12 @@ take_unit(enum units_kind kind, const char **at)
     for (; len + 1 < sizeof word && (**at | ' ') >= 'a' && (**at | ' ') <= 'z'; ++*at) {
         word[len++] = (char)(**at | ' ');
     }
-    if (len == 0 || (kind == UNITS_SECONDS && len == 1 && *typed == 'M')) {
+    if (len == 0 || (kind != UNITS_BYTES && len == 1 && *typed == 'M')) {
         return kind == UNITS_BYTES;
     }
     for (const struct unit *u = UNITS; u < UNITS + HA_COUNT_OF(UNITS); u++) {
-        if (u->kind == kind && names_contain(u->words, word)) {
-            return u->factor;
+        if (factor_for(kind, u) != 0 && names_contain(u->words, word)) {
+            return factor_for(kind, u);
         }
     }
     return 0;
@@ -101,6 +112,7 @@ units_respell(enum units_kind kind, const char *text, char out[UNITS_TEXT_MAX])
     const struct unit *largest = NULL;
     uint64_t value;
 
+    REQUIRE(kind != UNITS_MILLISECONDS, "earlier releases read milliseconds only without a unit");
     if (*typed == '\0' || !units_parse(kind, text, &value)) {
         return false;
     }
@@ -120,4 +132,19 @@ units_respell(enum units_kind kind, const char *text, char out[UNITS_TEXT_MAX])
                    (unsigned long long)(value / largest->factor),
                    largest->released);
     return true;
+}
+
+void
+units_describe_ms(uint64_t ms, char out[UNITS_WORDS_MAX])
+{
+    const struct unit *u = UNITS;
+
+    while (factor_for(UNITS_MILLISECONDS, u) == 0 || ms % factor_for(UNITS_MILLISECONDS, u) != 0) {
+        u++;
+    }
+    const unsigned long long count = ms / factor_for(UNITS_MILLISECONDS, u);
+    const char *plural = strrchr(u->words, ' ') + 1;
+
+    (void)snprintf(
+        out, UNITS_WORDS_MAX, "%llu %.*s", count, (int)strlen(plural) - (count == 1), plural);
 }

@@ -11,8 +11,10 @@
 #include <stdint.h>
 
 #define UNITS_TEXT_MAX 24
+#define UNITS_WORDS_MAX 40
 
-enum units_kind { UNITS_BYTES, UNITS_SECONDS };
+/* UNITS_MILLISECONDS takes the units of UNITS_SECONDS, and also "500ms" and "1.5s". */
+enum units_kind { UNITS_BYTES, UNITS_SECONDS, UNITS_MILLISECONDS };
 
 /* False, and `out` is not touched, for any other text and for more than 2^50. */
 bool units_parse(enum units_kind kind, const char *text, uint64_t *out);
@@ -20,5 +22,8 @@ bool units_parse(enum units_kind kind, const char *text, uint64_t *out);
 /* Writes the value as every release reads it: a whole number with kB, MB or GB, or with s, min, h
  * or d. False if `text` has that form already, or is no such value. */
 bool units_respell(enum units_kind kind, const char *text, char out[UNITS_TEXT_MAX]);
+
+/* Writes a span for a message, in the largest unit that divides it: "1 minute", "90 seconds". */
+void units_describe_ms(uint64_t ms, char out[UNITS_WORDS_MAX]);
 
 #endif

@@ -502,6 +502,7 @@ read_all(struct config *out, struct err *err)
         return rc;
     }
     note_environment(out);
+    config_env_warn_of_spans(out);
     if ((rc = check_sync(&out->core, err)) != HA_OK) {
         return rc;
     }

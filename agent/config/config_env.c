@@ -103,6 +103,20 @@ config_warn(struct config *config, const char *fmt, ...)
     va_end(args);
 }
 
+/* It includes the gateways' variables, so that `haagent --check` covers all of hawser.env. */
+void
+config_env_warn_of_spans(struct config *config)
+{
+    for (const struct config_variable *v = ROWS; v->name != NULL; v++) {
+        struct err warning = {0};
+
+        spelling_warn(v->name, get(v->name), &warning);
+        if (warning.text[0] != 0) {
+            config_warn(config, "%s", warning.text);
+        }
+    }
+}
+
 const char *
 config_env_or_default(const char *name)
 {

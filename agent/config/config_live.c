@@ -137,6 +137,14 @@ check_value(const struct envfile *line, struct err *err)
                : HA_OK;
 }
 
+void
+config_live_warn_of_file(const struct config_file *file, struct err *warnings)
+{
+    for (const struct config_variable *v = CONFIG_VARIABLES; v->name != NULL; v++) {
+        spelling_warn(v->name, file_value(file, v->name), warnings);
+    }
+}
+
 int
 config_live_read_file(const char *path, struct config_file *out, struct err *err)
 {
@@ -331,6 +339,7 @@ config_live_begin(struct config *config, struct err *err)
     static struct config read;
     const struct document_place place = {.address = config->core.address};
     const char *labels = config_env("HA_NODE_LABELS");
+    struct err warnings = {0};
 
     if (labels != NULL && config_tags_judge_labels(labels, &config->core, err) != HA_OK) {
         return err_prefix(err, "the labels database.* of the nodes");
@@ -346,6 +355,10 @@ config_live_begin(struct config *config, struct err *err)
     }
     if (config_live_read(config, &config->file, NULL, place, &read, err) != HA_OK) {
         return err_prefix(err, "HA_SETTINGS_FILE=%s", config->settings_path);
+    }
+    config_live_warn_of_file(&config->file, &warnings);
+    if (warnings.text[0] != 0) {
+        config_warn(config, "HA_SETTINGS_FILE: %s", warnings.text);
     }
     return HA_OK;
 }
@@ -415,4 +428,18 @@ config_live_judge(const struct config *running,
         return err_set(err, HA_EINVAL, "%s", declaration_fault(&d));
     }
     return config_tags_judge(before, candidate, &d, slot_ttl_ms, err);
+}
+
+void
+config_live_warn_of_change(const struct document *before,
+                           const struct document *candidate,
+                           struct err *warnings)
+{
+    struct document_entry entry;
+
+    for (size_t at = 0; document_next(candidate, &at, &entry);) {
+        if (entry.section == DOCUMENT_AGENT && !document_has(before, &entry)) {
+            spelling_warn(entry.name, entry.value, warnings);
+        }
+    }
 }

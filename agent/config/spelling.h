@@ -10,10 +10,19 @@
 #ifndef HA_CONFIG_SPELLING_H
 #define HA_CONFIG_SPELLING_H
 
+#include "base/err.h"
+
 /*
  * The result lives at least as long as `value`. It is `value` itself for NULL, for free text, for a
  * word that the variable does not have, and for a name that is not in variables.def.
  */
 const char *spelling_canonical(const char *name, const char *value);
+
+/*
+ * Adds a warning to `warnings`, which begins zeroed, if the value is a span that is so short that
+ * its unit is almost certainly a mistake. For example, HA_SCRUB_EVERY=1m is a minute and not a
+ * month. The warning shows how the span was understood. `value` may be NULL.
+ */
+void spelling_warn(const char *name, const char *value, struct err *warnings);
 
 #endif

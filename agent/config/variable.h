@@ -66,10 +66,11 @@ struct config_variable {
     const char *range; /* for people */
     const char *least; /* the bounds of a number, written as values are */
     const char *most;
-    bool allows_zero;      /* also below `least` */
-    const char *words;     /* values that may have any letter case, with ", " between them */
-    const char *otherwise; /* the default as a value, where `fallback` is prose; "" = zero */
-    unsigned scale;        /* the field gets so many times the number */
+    bool allows_zero;        /* also below `least` */
+    const char *words;       /* values that may have any letter case, with ", " between them */
+    const char *otherwise;   /* the default as a value, where `fallback` is prose; "" = zero */
+    const char *short_below; /* a shorter span, such as "1h", gets a warning about its unit */
+    unsigned scale;          /* the field gets so many times the number */
 
     /* For the agent: */
     bool is_other;       /* it does not read it */

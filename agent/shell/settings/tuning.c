@@ -23,7 +23,9 @@ tuning_judge(struct agent *agent,
     } else if (config_live_judge(
                    &agent->config, &deployed, is_suspended, before, candidate, &err) == HA_OK &&
                room_check_change(agent, before, candidate, &err) == HA_OK) {
-        err = (struct err){0}; /* a text would count as a warning */
+        err = (struct err){0};
+        config_live_warn_of_change(before, candidate, &err);
+        err.code = HA_OK; /* the text of a verdict that accepts is a warning */
     }
     verdict(agent, &err);
 }
@@ -157,6 +159,12 @@ on_read(void *data)
         }
     }
     if (t->rc == HA_OK) {
+        struct err warnings = {0};
+
+        config_live_warn_of_file(&t->file, &warnings);
+        if (warnings.text[0] != 0) {
+            log_write(LOG_LEVEL_WARN, "agent_settings", "HA_SETTINGS_FILE: %s", warnings.text);
+        }
         agent->config.file = t->file;
         tuning_follow(agent, doc, place);
         log_write(LOG_LEVEL_INFO, "agent_settings", "HA_SETTINGS_FILE was read again");

@@ -195,6 +195,106 @@ words_beside_free_text_are_folded_and_the_text_is_not(void **unused)
     }
 }
 
+static bool
+is_span(const struct config_variable *v)
+{
+    return v->type == VARIABLE_INTERVAL || strstr(v->name, "_MS") != NULL ||
+           strcmp(v->name, "HA_SLOT_TTL") == 0;
+}
+
+static void
+every_span_takes_the_same_units(void **unused)
+{
+    static const char *const MINUTE[] = {"60000ms", "60 s", "1m", "0.5min 29.5s 500 msec"};
+    static const char *const ROWS[][3] = {
+        {"HA_SHORT_LEASE_MS", "500ms", "500"},
+        {"HA_LEASE_MS", "1.5s", "1500"},
+        {"HA_SLOT_TTL", "1.01min", "60"},
+        {"HA_BACKUP_KEEP", "48h", "2d"},
+        /* The variable cannot hold these, so they stay as they are, and are refused. */
+        {"HA_SLOT_TTL", "500ms", "500ms"},
+        {"HA_BACKUP_KEEP", "1m", "1m"},
+        {"HA_LEASE_MS", "1.5ms", "1.5ms"},
+        {"HA_LEASE_MS", "1M", "1M"},
+    };
+    size_t n;
+
+    (void)unused;
+    for (const struct config_variable *v = config_variables(&n); n > 0; n--, v++) {
+        for (size_t i = 0; is_span(v) && i < HA_COUNT_OF(MINUTE); i++) {
+            const char *allowed = v->type == VARIABLE_INTERVAL ? "60s 1min"
+                                  : v->scale != 0              ? "60"
+                                                               : "60000";
+
+            assert_true(names_contain(allowed, spelling_canonical(v->name, MINUTE[i])));
+        }
+    }
+    for (size_t i = 0; i < HA_COUNT_OF(ROWS); i++) {
+        assert_string_equal(spelling_canonical(ROWS[i][0], ROWS[i][1]), ROWS[i][2]);
+    }
+}
+
+static void
+a_span_with_a_mistaken_unit_is_used_and_gets_a_warning(void **unused)
+{
+    static const char *const ROWS[][3] = {
+        {"HA_SCRUB_EVERY", "1m", "HA_SCRUB_EVERY=1min (1 minute)"},
+        {"HA_BACKUP_FULL_EVERY", "12m", "(12 minutes)"},
+        {"HA_SLOT_TTL", "24", "(24 seconds)"},
+        {"HA_PAUSE_MS", "5", "(5 milliseconds)"},
+        {"HA_WAIT_MS", "30", "(30 milliseconds)"},
+        {"HA_WAIT_MS", "1", NULL},
+        {"HA_SCRUB_EVERY", "0", NULL},
+        {"HA_SCRUB_EVERY", "4w", NULL},
+        {"HA_BACKUP_EVERY", "30m", NULL},
+        {"HA_BACKUP_WAL_MAX_AGE", "1m", NULL},
+    };
+    static struct outcome got;
+
+    (void)unused;
+    read_with("HA_SYNC", "off", "HA_SYNC", "off", &got);
+    const unsigned n_usual = got.config.n_warnings;
+
+    for (size_t i = 0; i < HA_COUNT_OF(ROWS); i++) {
+        unsigned n_found = 0;
+
+        read_with(ROWS[i][0], ROWS[i][1], "HA_SYNC", "off", &got);
+        assert_int_equal(got.rc, HA_OK);
+        assert_int_equal(got.config.n_warnings, n_usual + (ROWS[i][2] != NULL));
+        for (unsigned k = 0; k < got.config.n_warnings && ROWS[i][2] != NULL; k++) {
+            n_found += strstr(got.config.warnings[k], ROWS[i][2]) != NULL;
+        }
+        assert_int_equal(n_found, ROWS[i][2] != NULL);
+    }
+}
+
+/* "5" for five seconds, and "1m" for a month, are the usual mistakes. */
+static void
+no_span_takes_a_mistaken_unit_silently_and_no_default_gets_a_warning(void **unused)
+{
+    size_t n;
+
+    (void)unused;
+    for (const struct config_variable *v = config_variables(&n); n > 0; n--, v++) {
+        const char *mistake = strstr(v->name, "_EVERY") != NULL ? "1m"
+                              : v->type == VARIABLE_INTERVAL    ? "5s"
+                                                                : "5";
+        struct err warnings = {0};
+        uint64_t number;
+
+        spelling_warn(v->name, v->fallback, &warnings);
+        spelling_warn(v->name, v->example, &warnings);
+        assert_string_equal(warnings.text, "");
+        spelling_warn(v->name, mistake, &warnings);
+        if (is_span(v) && warnings.text[0] == 0 &&
+            variable_read(
+                v, mistake, &number, (struct variable_field){.size = sizeof number}, NULL, NULL) ==
+                HA_OK) {
+            fail_msg("%s needs .short_below", v->name);
+        }
+    }
+}
+
 int
 main(void)
 {
@@ -202,6 +302,9 @@ main(void)
         cmocka_unit_test(each_spelling_alone_is_as_the_canonical_one),
         cmocka_unit_test(each_spelling_beside_another_variable_is_as_the_canonical_one),
         cmocka_unit_test(words_beside_free_text_are_folded_and_the_text_is_not),
+        cmocka_unit_test(every_span_takes_the_same_units),
+        cmocka_unit_test(a_span_with_a_mistaken_unit_is_used_and_gets_a_warning),
+        cmocka_unit_test(no_span_takes_a_mistaken_unit_silently_and_no_default_gets_a_warning),
     };
 
     if (getenv("CMOCKA_MESSAGE_OUTPUT") != NULL) { /* the cases clear the environment */
