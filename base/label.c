@@ -5,7 +5,7 @@
 
 /* Copies up to one of `ends`, and moves behind it. False when the part is empty or too long. */
 static bool
-take(const char **at, const char *ends, char *out)
+take(const char **at, const char *ends, char out[LABEL_PART_MAX])
 {
     const size_t len = strcspn(*at, ends);
 

@@ -5,7 +5,7 @@
 #define SUFFIX ".new"
 
 int
-fs_path(char *out, const char *dir, const char *name, struct err *err)
+fs_path(char out[FS_PATH_MAX], const char *dir, const char *name, struct err *err)
 {
     const int len = snprintf(out, FS_PATH_MAX, "%s/%s", dir, name);
 
@@ -16,7 +16,7 @@ fs_path(char *out, const char *dir, const char *name, struct err *err)
 }
 
 static int
-temporary_path(char *out, const char *dir, const char *name, struct err *err)
+temporary_path(char out[FS_PATH_MAX], const char *dir, const char *name, struct err *err)
 {
     const int len = snprintf(out, FS_PATH_MAX, "%s/%s" SUFFIX, dir, name);
 

@@ -9,7 +9,8 @@
 #define FS_PATH_MAX 512
 
 /* Writes "DIR/NAME" to out[FS_PATH_MAX]. HA_ETOOBIG when it does not fit. */
-int fs_path(char *out, const char *dir, const char *name, struct err *err) HA_MUST_CHECK;
+int
+fs_path(char out[FS_PATH_MAX], const char *dir, const char *name, struct err *err) HA_MUST_CHECK;
 
 struct fs_content {
     const char *name;
