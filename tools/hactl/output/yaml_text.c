@@ -179,6 +179,9 @@ take_scalar(struct reader *r, const yaml_event_t *event)
     const char *text = (const char *)event->data.scalar.value;
     const json_t *parent = r->depth == 0 ? NULL : r->open[r->depth - 1];
 
+    if (strlen(text) < event->data.scalar.length) {
+        return "a text contains a NUL character";
+    }
     if (json_is_object(parent) && r->key == NULL) {
         r->key = strdup(text);
         return json_object_get(parent, text) != NULL ? "this key stands there already" : NULL;

@@ -7,6 +7,7 @@
 #include "agent/config/spelling.h"
 #include "base/memory.h"
 #include "base/names.h"
+#include "base/text.h"
 #include "store/document/tag.h"
 #include "tools/hactl/common/picture.h"
 
@@ -492,6 +493,12 @@ document_parse(const char *text, size_t len, json_t **page, struct err *err)
     if (has_nul) {
         (void)err_add(&faults, "it has a NUL byte", "line %lld", r.line);
     }
+    if (len > 0 && text[len - 1] != '\n' && json_object_get(r.page, "version") != NULL) {
+        note_doubt(&r,
+                   "the last line has no line break, so the file may be incomplete; entries that "
+                   "are missing from the file are removed");
+        (void)json_object_set_new(r.page, "unfinished", json_stringn_nocheck(text, len));
+    }
     /* As an empty file, it is more often an accident than the wish to remove everything. With a
      * version it is what `settings show` prints where nothing is declared. */
     if (faults.code == HA_OK && r.section == NULL && json_object_get(r.page, "version") == NULL) {
@@ -505,4 +512,22 @@ document_parse(const char *text, size_t len, json_t **page, struct err *err)
     json_decref(r.seen);
     *page = r.page;
     return faults.code == HA_OK ? HA_OK : err_set(err, HA_EINVAL, "%s", faults.text);
+}
+
+bool
+document_is_cut_off(const json_t *parsed, const json_t *original)
+{
+    const char *text = picture_text(parsed, "unfinished");
+    char *printed = NULL;
+    size_t size;
+    FILE *to = MUST(open_memstream(&printed, &size));
+
+    document_print(original, to);
+    REQUIRE(fclose(to) == 0, "there is memory");
+    const char *rest = text[0] != 0 && text_begins(printed, text) ? printed + strlen(text) : "";
+    const size_t n_in_line = strcspn(rest, "\n");
+    const bool is_cut_off = n_in_line > 0 && rest[n_in_line + 1] != 0;
+
+    free(printed);
+    return is_cut_off;
 }

@@ -38,6 +38,13 @@ void document_print_diff(const json_t *diff, const char *indent, FILE *to);
  */
 int document_parse(const char *text, size_t len, json_t **page, struct err *err) HA_MUST_CHECK;
 
+/*
+ * Returns true if the parsed text is the printed form of the page `original` that stops inside a
+ * line and lacks the later lines, as a full disk or a broken connection leaves it. A text that stops
+ * at the end of a line does not count, because a script can remove the last entries in that way.
+ */
+bool document_is_cut_off(const json_t *parsed, const json_t *original);
+
 /* Takes the quotes off a value that is one quoted string, in place. Others stay as they are. */
 void document_unquote(char *value);
 

@@ -74,6 +74,18 @@ find_changes(struct change *ch, const json_t *wanted, json_t *changes, int64_t *
         (void)snprintf(path, sizeof path, PAGE "?version=%lld", json_integer_value(named));
         status = document_fetch(ch, path, &base);
     }
+    if (status == EXIT_YES && named != NULL &&
+        document_is_cut_off(wanted, base != NULL ? base : newest)) {
+        ch->reason = REASON_INVALID;
+        (void)snprintf(ch->text,
+                       sizeof ch->text,
+                       "the file is an incomplete copy of version %lld, because it stops in the "
+                       "middle of a line. Nothing was changed. To get the complete text, run: "
+                       "hactl settings show %lld",
+                       json_integer_value(named),
+                       json_integer_value(named));
+        status = change_report(ch, EXIT_REFUSED, "");
+    }
     if (status == EXIT_YES &&
         document_merge(json_object_get(base != NULL ? base : newest, "entries"),
                        json_object_get(wanted, "entries"),
