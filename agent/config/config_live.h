@@ -53,7 +53,7 @@ int config_live_judge(const struct config *running,
                       const struct document *candidate,
                       struct err *err) HA_MUST_CHECK;
 
-/* These two add the warnings of spelling_warn(): for a file, and for the new entries of a change. */
+/* These add the warnings of spelling_warn() for a file, and for the new entries of a change. */
 void config_live_warn_of_file(const struct config_file *file, struct err *warnings);
 void config_live_warn_of_change(const struct document *before,
                                 const struct document *candidate,

@@ -40,8 +40,8 @@ int document_parse(const char *text, size_t len, json_t **page, struct err *err)
 
 /*
  * Returns true if the parsed text is the printed form of the page `original` that stops inside a
- * line and lacks the later lines, as a full disk or a broken connection leaves it. A text that stops
- * at the end of a line does not count, because a script can remove the last entries in that way.
+ * line and lacks the later lines, as a full disk or a broken connection leaves it. A text that
+ * stops at the end of a line does not count, because a script can remove entries in that way.
  */
 bool document_is_cut_off(const json_t *parsed, const json_t *original);
 
@@ -49,8 +49,8 @@ bool document_is_cut_off(const json_t *parsed, const json_t *original);
 void document_unquote(char *value);
 
 /*
- * Returns the spelling of a variable's or a tag's value that every release accepts. hactl sends that
- * spelling, because an agent before 0.3.0 stores what it gets. The result can be longer than
+ * Returns the spelling of a variable's or a tag's value that every release accepts. hactl sends
+ * that spelling, because an agent before 0.3.0 stores what it gets. The result can be longer than
  * `value` ("4w" becomes "28d"), and lives at least as long.
  */
 const char *document_canonical(const char *section, const char *name, const char *value);
