@@ -205,11 +205,25 @@ first_in_touch(const struct answers *answers, const json_t *best)
     return 0;
 }
 
+/* Returns an answer that refuses hactl's secret or role, or NULL. */
+static const struct answer *
+find_denial(const struct answers *answers)
+{
+    for (const struct answer *a = answers->at; a < answers->at + answers->n; a++) {
+        if (a->status == 401 || a->status == 403) {
+            return a;
+        }
+    }
+    return NULL;
+}
+
 /* The best picture; with patience until there is a cluster. NULL at the end of the time. */
 static const json_t *
 look(struct change *ch, struct answers *answers, bool is_patient, bool wants_all)
 {
+    const struct context *c = ch->context;
     const json_t *best;
+    bool has_told_denial = false;
 
     for (;;) {
         if (wants_all) {
@@ -219,11 +233,20 @@ look(struct change *ch, struct answers *answers, bool is_patient, bool wants_all
         }
         best = picture_best(answers);
         is_patient = names_founder(ch, best) || is_patient;
+        const struct answer *denial = best == NULL ? find_denial(answers) : NULL;
+
+        /* Only --wait continues after a denial: a deployment that replaces a secret starts hactl
+         * while the agents still have the old one. */
+        is_patient = is_patient && (denial == NULL || c->options.is_waiting);
         /* A cluster that is being founded knows no members yet, and would refuse. */
         if ((best != NULL && picture_text(best, "cluster_id")[0] != 0 &&
              picture_int(best, "declaration.generation") > 0) ||
             !is_patient || !has_time(ch)) {
             break;
+        }
+        if (denial != NULL && !has_told_denial) {
+            (void)fprintf(c->err, "waiting: %s: %s\n", denial->url, stranger_reason(c, denial));
+            has_told_denial = true;
         }
         answers_free(answers);
         client_sleep_ms(10 * LOOK_AGAIN_MS);
@@ -237,7 +260,10 @@ look(struct change *ch, struct answers *answers, bool is_patient, bool wants_all
     if (best == NULL) {
         (void)hactl_unreachable(ch->context, answers);
     }
-    change_note(ch, best == NULL ? "no agent answers" : "the agents have founded no cluster yet");
+    change_note(ch,
+                best != NULL                   ? "the agents have founded no cluster yet"
+                : find_denial(answers) != NULL ? "no agent accepts the request"
+                                               : "no agent answers");
     answers_free(answers);
     return NULL;
 }
@@ -607,7 +633,7 @@ post_patiently(struct change *ch, const char *primary, bool is_anew)
         const enum exit_status status = post_declaration(ch, primary, is_anew);
 
         if (status == EXIT_YES || !ch->context->options.is_waiting || !has_time(ch) ||
-            (status != EXIT_UNREACHABLE && !is_young(ch))) {
+            ch->reason == REASON_ROLE_TOO_LOW || (status != EXIT_UNREACHABLE && !is_young(ch))) {
             return status;
         }
         client_sleep_ms(10 * LOOK_AGAIN_MS);

@@ -194,7 +194,8 @@ restart_spoken_to(struct rolling *r, const char *address)
     r->ch.until_ms = begun_ms + r->step_ms;
     do {
         status = post_restart(&r->ch, NULL);
-    } while (status == EXIT_REFUSED && polling_again(&polling));
+    } while (status == EXIT_REFUSED && r->ch.http_status != 401 && r->ch.http_status != 403 &&
+             polling_again(&polling));
     if (status != EXIT_UNREACHABLE) {
         return status == EXIT_YES ? wait_for_rest(r) : status;
     }

@@ -189,20 +189,29 @@ document_refuse(struct change *ch, const char *text)
 
 /*
  * Asks one agent after the other, again and again, until one has decided. The request names its
- * version, so it takes effect at most once. False when the time is over.
+ * version, so it takes effect at most once. Returns EXIT_YES with that agent's answer, or reports
+ * the failure.
  */
-static bool
+static enum exit_status
 post_until_decided(struct change *ch, const json_t *body, struct answer *a)
 {
     const struct agents *agents = &ch->context->agents;
+    char refusal[sizeof ch->text] = "";
     bool may_be_pending = false;
+    bool was_accepted = false;
 
     for (size_t i = 0; i == 0 || client_now_ms() < ch->until_ms; i++) {
         client_post(agents, i % agents->n, PATH, body, a);
         if (a->json != NULL && a->status < 500 && !stranger_knows_not(a)) {
-            return true;
+            return EXIT_YES;
         }
-        may_be_pending = may_be_pending || a->status != 503;
+        /* An agent that is too old, or has another secret, gives the same answer each time. */
+        if (refusal[0] == 0 && (stranger_knows_not(a) || a->status == 401)) {
+            (void)snprintf(
+                refusal, sizeof refusal, "%s: %s", a->url, stranger_reason(ch->context, a));
+        }
+        was_accepted |= a->status >= 500;
+        may_be_pending |= a->status != 503 && !picture_bool(body, "dry_run");
         if (a->json != NULL || i == 0) {
             change_note(ch,
                         "%s: %.200s%s",
@@ -212,11 +221,15 @@ post_until_decided(struct change *ch, const json_t *body, struct answer *a)
                                        : "");
         }
         answer_free(a);
-        if ((i + 1) % agents->n == 0) {
-            client_sleep_ms(AGAIN_MS);
+        if ((i + 1) % agents->n != 0) {
+            continue;
         }
+        if (refusal[0] != 0 && !was_accepted) {
+            return change_fail(ch, EXIT_REFUSED, "%s", refusal);
+        }
+        client_sleep_ms(AGAIN_MS);
     }
-    return false;
+    return change_report(ch, EXIT_UNREACHABLE, "");
 }
 
 static enum exit_status
@@ -304,11 +317,9 @@ document_ask(struct change *ch, int64_t version, json_t *body, json_t **answer)
     }
     for (;;) {
         status = name_version(ch, version, body);
+        status = status == EXIT_YES ? post_until_decided(ch, body, &a) : status;
         if (status != EXIT_YES) {
             return status;
-        }
-        if (!post_until_decided(ch, body, &a)) {
-            return change_report(ch, EXIT_UNREACHABLE, "");
         }
         if (picture_int(a.json, "code") != HA_EEXIST || client_now_ms() >= ch->until_ms ||
             (version != DOCUMENT_ANY_VERSION &&

@@ -264,6 +264,20 @@ declare(const struct import *im)
     return status;
 }
 
+/* The import finds the faults of the file by many dry runs, and each would fail in the same way if
+ * the agents refuse hactl's secret. A dry run without changes shows that once. */
+static enum exit_status
+check_access(struct change *ch)
+{
+    json_t *body = json_pack("{s:[], s:b}", "changes", "dry_run", true);
+    json_t *answer = NULL;
+    const enum exit_status status = document_post(ch, DOCUMENT_ANY_VERSION, body, &answer);
+
+    json_decref(answer);
+    json_decref(body);
+    return status;
+}
+
 enum exit_status
 settings_import(struct change *ch)
 {
@@ -275,6 +289,7 @@ settings_import(struct change *ch)
         ch->context->options.words[1], im.file.left_out, &im.is_patronis, ch->context->err);
     enum exit_status status = config == NULL ? EXIT_USAGE : read_config(&im, config);
 
+    status = status == EXIT_YES ? check_access(ch) : status;
     status = status == EXIT_YES ? document_fetch(ch, "/hawser/document", &im.page) : status;
     if (status == EXIT_YES) {
         status = import_rules_take(
