@@ -170,6 +170,27 @@ unit_tests = {
   'trust/secrets': [net_auth_dep],
   'trust/trust': [trust_dep],
 }
+
+# Only the code that handles a typed value is compiled again with the sanitizer. These objects take
+# the place of those in the libraries, so CI needs no second build of the tree.
+sanitized_sources = []
+foreach path : ['agent/api/settings/api_document', 'agent/config/spelling', 'agent/config/variable',
+    'base/conf_line', 'base/envfile', 'base/units', 'store/document/document',
+    'tools/hactl/common/editor', 'tools/hactl/output/yaml_text', 'tools/hactl/settings/document',
+    'tools/hactl/settings/document_merge', 'tools/hactl/settings/document_text',
+    'tools/hactl/settings/import_file', 'tools/hactl/settings/patroni_file',
+    'tools/hactl/settings/settings', 'tools/hactl/settings/settings_edit',
+    'tools/hactl/settings/settings_import']
+  sanitized_sources += meson.project_source_root() / path + '.c'
+endforeach
+# The sanitizer of GCC 12 can crash at the start of a position-independent program on newer kernels.
+test('settings_survive', executable('test_settings_survive', 'hactl/test_settings_survive.c',
+    sanitized_sources, dependencies: [api_dep, hactl_dep, golden_dep, cmocka], pie: false,
+    c_args: ['-fsanitize=address', '-U_FORTIFY_SOURCE'],
+    link_args: ['-fsanitize=address',
+      '-Wl,--wrap=client_ask_all,--wrap=client_post,--wrap=client_sleep_ms']),
+  suite: 'unit', protocol: 'tap', timeout: 300, env: ['CMOCKA_MESSAGE_OUTPUT=TAP'])
+
 fs = import('fs')
 foreach path, deps : unit_tests
   name = fs.name(path)
