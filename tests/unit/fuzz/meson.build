@@ -6,6 +6,10 @@ log_files_lib = static_library('log_files', 'log_files.c',
   dependencies: [raft_node_dep, fs_mem_dep], include_directories: root_inc)
 log_files_dep = declare_dependency(link_with: log_files_lib,
   dependencies: [raft_node_dep, fs_mem_dep])
+# The linker takes from it only what a target needs, and so never main().
+hadeploy_parts_dep = declare_dependency(dependencies: [shell_dep, hactl_dep, events_dep],
+  link_with: static_library('hadeploy_parts',
+    objects: hadeploy.extract_all_objects(recursive: false)))
 fuzz_targets = {
   'access': [pg_dep],
   'agent_message': [core_dep],
@@ -13,16 +17,20 @@ fuzz_targets = {
   'apply': [store_dep],
   'backup': [api_dep, habackup_catalog_dep],
   'certificate': [trust_dep],
+  'compose': [hadeploy_parts_dep],
   'core': [corelab_dep],
   'death': [lease_dep],
   'document': [store_dep],
   'document_edit': [api_dep, hactl_dep],
+  'dump': [hactl_dep],
   'durable': [store_disk_dep, fs_mem_dep],
   'hapool_voices': [hapool_dep],
   'hactl_answer': [hactl_dep],
+  'hba_rule': [hactl_dep],
   'http_auth': [net_auth_dep],
   'http_parser': [net_dep],
   'log': [log_files_dep],
+  'notify': [events_dep],
   'patroni': [api_dep],
   'pcp_wire': [pcp_wire_dep],
   'peer_frame': [net_dep],
@@ -51,8 +59,13 @@ fuzz_targets = {
   'raft_message': [raft_node_dep],
   'scram': [base_dep, openssl, declare_dependency(sources: pgpool_scram_sources)],
   'self_request': [shell_dep],
+  'settings_import': [hactl_dep],
   'snapshot': [store_dep],
   'state_cache': [store_disk_dep, fs_mem_dep],
+  'survey': [hadeploy_parts_dep,
+    declare_dependency(link_args: '-Wl,--wrap=ask,--wrap=records_end')],
+  'typed_time': [hactl_dep],
+  'units': [variable_dep, base_dep],
 }
 if is_variable('fence_messages_dep')
   fuzz_targets += {'fence_messages': [base_dep, fence_messages_dep]}
