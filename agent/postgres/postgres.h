@@ -132,8 +132,8 @@ void postgres_release_ballast(struct postgres *pg);
 /* Could a tablespace lie there? The next probes of the host have the answer. */
 void postgres_check_directory(struct postgres *pg, uint32_t question, const char *path);
 
-/* A standby that has replayed up to `replayed_lsn` needs a checkpoint of this primary to remove WAL.
- * 0 = no standby does. */
+/* A standby that has replayed up to `replayed_lsn` needs a checkpoint of this primary to remove
+ * WAL. 0 = no standby does. */
 void postgres_request_checkpoint(struct postgres *pg, uint64_t replayed_lsn);
 
 /* A primary looks at the replication role once more, and puts right what keeps it out. */

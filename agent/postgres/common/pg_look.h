@@ -39,7 +39,6 @@ struct pg_look {
     uint32_t segment_bytes;
     bool archives_as_primary;
     struct pulse_about about;
-    bool has_removable_wal; /* for the facts: pg_lean.c */
     /* Of the newest beat, answered or not: */
     uint64_t beats; /* 0 = no page tells */
     struct pulse_canary canary;

@@ -250,7 +250,7 @@ look_take(struct postgres *pg, const struct pulse *p)
     f.lacks_snapshot = p->is_open == 0;
     f.obstacle = obstacle_of(p);
     memcpy(&f.room, &last->room, sizeof f.room);
-    f.room.needs_checkpoint = f.is_in_recovery && last->has_removable_wal;
+    f.room.needs_checkpoint = f.is_in_recovery && pg->facts.room.needs_checkpoint;
     if (f.is_in_recovery) {
         facts_of_standby(pg, p, &f);
     } else {

@@ -8,8 +8,11 @@
  */
 #include "agent/postgres/replication/pg_lean.h"
 
+#include <string.h>
+
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_log.h"
+#include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/replication/pg_surplus.h"
 #include "agent/postgres/settings/pg_adopt.h"
@@ -63,6 +66,19 @@ make_checkpoint(struct postgres *pg, uint64_t interval_ms)
     }
 }
 
+static void
+report_need(struct postgres *pg, bool needs_checkpoint)
+{
+    struct pg_facts f;
+
+    if (needs_checkpoint != pg->facts.room.needs_checkpoint) {
+        memcpy(&f, &pg->facts, sizeof f);
+        f.room.needs_checkpoint = needs_checkpoint;
+        pg_report_take(pg, &f);
+        pg_report_tell(pg);
+    }
+}
+
 bool
 pg_lean_is_short(const struct postgres *pg)
 {
@@ -77,12 +93,10 @@ pg_lean_note_needed_wal(struct postgres *pg, uint64_t lsn)
     const uint64_t reserve = pg_lean_reserve_bytes(pg);
     const uint64_t free_bytes = surplus_free_bytes(pg);
     const uint64_t margin = free_bytes > reserve ? free_bytes - reserve : 0;
+    const bool is_worth = pg->lean->is_short && surplus_bytes_before(pg, lsn) > margin / 4;
 
-    if (pg_session_is_busy(pg->lean->session)) {
-        return; /* the running checkpoint is about to remove some of the files */
-    }
-    pg->look.has_removable_wal = pg->lean->is_short && surplus_bytes_before(pg, lsn) > margin / 4;
-    if (pg->look.has_removable_wal) {
+    report_need(pg, is_worth && pg->facts.is_in_recovery);
+    if (is_worth) {
         make_checkpoint(pg, OWN_MS);
     }
 }
@@ -115,7 +129,7 @@ pg_lean_on_look(struct postgres *pg)
     const bool is_lean = free_bytes < RESERVE_LEAN(reserve) + (lean->is_lean ? ENDS_BYTES : 0);
 
     lean->is_short = free_bytes < RESERVE_LEAN(reserve);
-    pg->look.has_removable_wal &= lean->is_short;
+    report_need(pg, lean->is_short && pg->facts.room.needs_checkpoint);
     if (is_lean != lean->is_lean) {
         pg_log(pg,
                LOG_LEVEL_INFO,
@@ -125,6 +139,10 @@ pg_lean_on_look(struct postgres *pg)
                        : "PostgreSQL keeps its usual WAL again");
         lean->is_lean = is_lean;
         pg_settings_renew(pg);
+    } else if (pg->facts.is_in_recovery && free_bytes < reserve) {
+        /* The primary allows more writes as soon as one standby has removed its WAL. The others
+         * must follow immediately, or those writes fill their disks. */
+        make_checkpoint(pg, 0);
     }
 }
 

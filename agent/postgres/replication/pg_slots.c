@@ -22,6 +22,7 @@
 #include "agent/postgres/common/pg_slot_name.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/replication/pg_feedback.h"
+#include "agent/postgres/replication/pg_lean.h"
 #include "agent/postgres/replication/pg_slots_drop.h"
 #include "agent/postgres/replication/pg_slots_known.h"
 #include "agent/postgres/replication/pg_slots_lost.h"
@@ -37,6 +38,7 @@
 #include "base/lsn.h"
 
 #define CARE_MS 5000
+#define SHORT_CARE_MS 1000     /* while disk space is short */
 #define REST_MS 60000          /* while the pulse page shows nothing to do */
 #define REST_BYTES (16U << 20) /* of WAL, that a standby's slots may hold back meanwhile */
 #define RETRY_MS 1000
@@ -209,7 +211,7 @@ may_rest(const struct postgres *pg, uint64_t now)
     const struct pg_slots_control *s = pg->slots;
 
     return pg->look.beats != 0 && pg->look.n_member_slots == s->wish.n && now < s->rests_until_ms &&
-           movable_lsn(pg) < s->rests_until_lsn && !pg->look.has_removable_wal;
+           movable_lsn(pg) < s->rests_until_lsn && !pg->facts.room.needs_checkpoint;
 }
 
 /* pg_hba.conf keeps out new sessions only. */
@@ -239,7 +241,7 @@ members_care(struct postgres *pg)
     if (!s->is_told || now < s->care_at_ms || pg_session_is_busy(s->own) || may_rest(pg, now)) {
         return;
     }
-    s->care_at_ms = now + CARE_MS;
+    s->care_at_ms = now + (pg_lean_is_short(pg) ? SHORT_CARE_MS : CARE_MS);
     s->rests_until_ms = now + REST_MS;
     s->rests_until_lsn = movable_lsn(pg) + REST_BYTES;
     add_wish(pg, false, &values);

@@ -341,11 +341,11 @@ slots_room_care(struct slots_room *room)
     if (now < room->at_ms) {
         return;
     }
-    room->at_ms = now + CARE_MS;
     report(room);
     if (pg_session_is_busy(room->session)) {
         return;
     }
+    room->at_ms = now + CARE_MS;
     if (pg_lean_is_short(room->pg) && now >= room->needs_at_ms) {
         room->needs_at_ms = now + NEEDS_MS;
         (void)pg_session_ask(room->session, NEEDS, TIMEOUT_MS, on_needs, room);
