@@ -81,6 +81,23 @@ read_backups(const struct task *task, struct err *err)
     return driver_list(task, &catalog, err);
 }
 
+static void
+report_damage(const struct catalog_backup *b, struct err *err)
+{
+    char pages[DAMAGE_TEXT_MAX] = "";
+    struct damage damage;
+
+    if (driver_find_damage(&catalog, b, NULL, &damage, NULL) == HA_OK && damage.n_pages > 0) {
+        damage_describe(&damage, pages);
+    }
+    (void)err_set(err,
+                  HA_ECORRUPT,
+                  "%s has pages with wrong checksums%s%s",
+                  b->label,
+                  pages[0] == '\0' ? "" : ": ",
+                  pages);
+}
+
 /* NULL with `err`. */
 static const struct catalog_backup *
 read_newest(const struct task *task, struct err *err)
@@ -102,7 +119,7 @@ read_newest(const struct task *task, struct err *err)
         return NULL;
     }
     if (newest->has_bad_pages) {
-        (void)err_set(err, HA_ECORRUPT, "%s has pages with wrong checksums", newest->label);
+        report_damage(newest, err);
         return NULL;
     }
     return newest;
@@ -141,6 +158,16 @@ first_kept(void)
         }
     }
     return NULL;
+}
+
+/* If the retention would begin with a damaged backup, then only an older, undamaged backup and its
+ * WAL can restore those days without the damage. Expiry waits until the retention has moved on. */
+static bool
+needs_older_backup(void)
+{
+    const struct catalog_backup *kept = first_kept();
+
+    return kept != NULL && kept->has_bad_pages && !catalog.backups[0].has_bad_pages;
 }
 
 /* Without a new backup, an old one may be the last good one. A full repository may lack the history
@@ -315,7 +342,7 @@ back_up_into_one(const struct task *task, struct err *said)
     const struct catalog_backup b = *newest;
 
     if (repository_set_retention(task->keep, said) != HA_OK ||
-        expire(task, &from_s, said) != HA_OK) {
+        (!needs_older_backup() && expire(task, &from_s, said) != HA_OK)) {
         return BACKUP_SUSPECT;
     }
     if (walk.has_hole) {

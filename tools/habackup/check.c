@@ -119,6 +119,8 @@ static int
 judge(const struct plan *p, const struct range *range, struct err *err)
 {
     const bool is_time = p->target.before_s != CATALOG_LATEST.before_s;
+    char warning[DAMAGE_WARNING_MAX];
+    struct damage damage;
 
     if (plan_lacks_wal(p) || p->walk.end_lsn < p->backup->stop_lsn) {
         return plan_refuse_hole(p, err);
@@ -130,11 +132,9 @@ judge(const struct plan *p, const struct range *range, struct err *err)
                              HA_ENOTFOUND,
                              "the archive has no commit after that time; try latest");
     }
-    return err_set(err,
-                   HA_OK,
-                   "backup %s%s leads to the target",
-                   p->backup->label,
-                   p->backup->has_bad_pages ? ", WITH DAMAGED PAGES," : "");
+    TRY(driver_find_damage(&p->catalog, p->backup, NULL, &damage, err));
+    damage_write_warning(&damage, warning);
+    return err_set(err, HA_OK, "backup %s%s leads to the target", p->backup->label, warning);
 }
 
 int

@@ -37,6 +37,14 @@ oid_in(const char *path)
     return slash == NULL ? NULL : slash + 1;
 }
 
+uint32_t
+databases_oid_of(const char *path)
+{
+    const char *oid = oid_in(path);
+
+    return oid == NULL ? 0 : (uint32_t)strtoul(oid, NULL, 10);
+}
+
 /* NAME={"db-id":16384,...} comes before PATH={...,"size":8192,...}. A name may have any sign. */
 void
 databases_take_line(void *databases, const char *line)

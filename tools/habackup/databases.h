@@ -32,6 +32,9 @@ void databases_sort(struct databases *d);
 /* NULL for a template, and for a database that is younger than the backup. */
 struct database *databases_find(const struct databases *d, uint32_t oid);
 
+/* The OID of the database that owns a file of the manifest; 0 for any other file. */
+uint32_t databases_oid_of(const char *path);
+
 /* Leaves out all but those from `first` to before `end`. */
 void databases_choose(struct databases *d, size_t first, size_t end);
 

@@ -21,6 +21,7 @@
 #define TOOL "pgbackrest", "--no-config"
 #define SEGMENT_DIRECTORY_DIGITS 16
 #define NOT_IN_ARCHIVE 1
+#define PAGE_ERRORS_SINCE 60 /* the version of pgBackRest that has checksum-page-error */
 #define RESTORE_PROCESSES_MAX 8
 #define FETCH_PROCESSES 4 /* a storage box allows ten connections */
 #define ENDS_RECOVERY 200 /* PostgreSQL takes a status up to 125 for "there is no such file" */
@@ -71,6 +72,17 @@ driver_is_at_least(unsigned minor)
 
     free(text);
     return is_so;
+}
+
+/* By default, pgBackRest refuses to restore a backup with a damaged page, and to expire anything
+ * while that backup is the oldest one. Hawser decides both itself, in the same way for all versions.
+ * Older versions would warn about the unknown variable. */
+static void
+tolerate_damaged_pages(void)
+{
+    if (option_get("CHECKSUM_PAGE_ERROR")[0] == '\0' && driver_is_at_least(PAGE_ERRORS_SINCE)) {
+        option_set("CHECKSUM_PAGE_ERROR", "n");
+    }
 }
 
 /* ---- for PostgreSQL, which runs its commands in the data directory ---- */
@@ -327,6 +339,7 @@ driver_expire(struct err *err)
 {
     const char *const argv[] = {TOOL, "expire", NULL};
 
+    tolerate_damaged_pages();
     return strcmp(option_get("EXPIRE_AUTO"), "n") == 0 ? HA_OK : process_run(argv, NULL, err);
 }
 
@@ -410,20 +423,41 @@ driver_download(const char *path, const char *into, struct err *err)
     return process_run_into(argv, into, err);
 }
 
+static int
+read_manifest(const struct catalog *c,
+              const struct catalog_backup *of,
+              void (*on_line)(void *data, const char *line),
+              void *data,
+              struct err *err)
+{
+    char path[4 * CATALOG_NAME_MAX];
+    const char *const argv[] = {TOOL, "repo-get", path, NULL};
+
+    (void)snprintf(path, sizeof path, "backup/%s/%s/backup.manifest", c->cluster, of->label);
+    return process_follow(argv, NULL, on_line, data, err);
+}
+
 int
 driver_list_databases(const struct catalog *c,
                       const struct catalog_backup *of,
                       struct databases *out,
                       struct err *err)
 {
-    char path[4 * CATALOG_NAME_MAX];
-    const char *const argv[] = {TOOL, "repo-get", path, NULL};
-
-    (void)snprintf(path, sizeof path, "backup/%s/%s/backup.manifest", c->cluster, of->label);
     databases_free(out);
-    TRY(process_follow(argv, NULL, databases_take_line, out, err));
+    TRY(read_manifest(c, of, databases_take_line, out, err));
     databases_sort(out);
     return HA_OK;
+}
+
+int
+driver_find_damage(const struct catalog *c,
+                   const struct catalog_backup *of,
+                   const struct databases *skipped,
+                   struct damage *out,
+                   struct err *err)
+{
+    *out = (struct damage){.skipped = skipped};
+    return of->has_bad_pages ? read_manifest(c, of, damage_take_line, out, err) : HA_OK;
 }
 
 int
@@ -525,6 +559,7 @@ driver_restore(const char *label,
     if (getpriority(PRIO_PROCESS, 0) <= 0) {
         driver_use_all_processors();
     }
+    tolerate_damaged_pages();
     option_set("PG1_PATH", "%s", into);
     option_set("TABLESPACE_MAP_ALL", "%s", tablespaces == NULL ? "" : tablespaces);
     if (progress_run(argv, confine, err) != HA_OK) {

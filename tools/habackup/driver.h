@@ -9,6 +9,7 @@
 
 #include "tools/habackup/catalog.h"
 #include "tools/habackup/confine.h"
+#include "tools/habackup/damage.h"
 #include "tools/habackup/databases.h"
 #include "tools/habackup/task.h"
 
@@ -66,6 +67,14 @@ int driver_list_databases(const struct catalog *c,
                           const struct catalog_backup *of,
                           struct databases *out,
                           struct err *err) HA_MUST_CHECK;
+
+/* The damaged pages of a backup, except those in the left-out databases of `skipped`, which may be
+ * NULL. The repository is only read for a backup that is marked as damaged. */
+int driver_find_damage(const struct catalog *c,
+                       const struct catalog_backup *of,
+                       const struct databases *skipped,
+                       struct damage *out,
+                       struct err *err) HA_MUST_CHECK;
 
 /* The sorted names in a directory of the repository, one a line; to be freed. */
 int driver_list_files(const char *path, char **out, struct err *err) HA_MUST_CHECK;

@@ -5,6 +5,7 @@
 #define HA_HABACKUP_PLAN_H
 
 #include "tools/habackup/catalog.h"
+#include "tools/habackup/damage.h"
 #include "tools/habackup/databases.h"
 #include "tools/habackup/task.h"
 
@@ -16,6 +17,7 @@ struct plan {
     const struct catalog_backup *backup;
     struct catalog_walk walk;
     struct databases databases; /* empty unless some may be left out */
+    struct damage damage;       /* in the files that were restored last */
     uint32_t known_timeline;    /* a drill's, for where a restore would ask; else 0 */
     const char *tablespaces;    /* the directory that takes them; NULL = they go where they were */
     bool is_opened;             /* as in struct recovery */

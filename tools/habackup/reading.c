@@ -28,8 +28,9 @@ announce(const struct recovery *r, const char *text)
 
     pg_pins_text(true, r->major, pins);
     /* clang-format off */
-    json_t *row = json_pack("{s:s, s:s, s:s, s:s}", "socket_dir", r->scratch,
-                            "user", r->task->user, "options", pins, "text", text);
+    json_t *row = json_pack("{s:s, s:s, s:s, s:s, s:s*}", "socket_dir", r->scratch,
+                            "user", r->task->user, "options", pins, "text", text,
+                            "damage", r->damage);
     /* clang-format on */
 
     (void)json_dumpf(row, stdout, JSON_COMPACT);

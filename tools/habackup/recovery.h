@@ -25,6 +25,7 @@ struct recovery {
     bool is_opened;          /* for restore_open(): WAL also comes from task->pgdata */
     uint32_t read_timeline;  /* recovery_read(): the one that it follows; else 0 */
 
+    const char *damage; /* describes the damaged pages of an opened copy; else NULL */
     struct confine *confine;
     unsigned long max_prepared; /* what the server was started with */
     unsigned long max_locks;

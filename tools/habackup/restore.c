@@ -7,6 +7,7 @@
 #include "agent/postgres/wal/pg_wal.h"
 #include "base/lsn.h"
 #include "base/path.h"
+#include "base/text.h"
 #include "base/try.h"
 #include "tools/habackup/descent.h"
 #include "tools/habackup/driver.h"
@@ -19,6 +20,7 @@
 
 #define AHEAD_BYTES_MAX (1ULL << 30)
 #define AHEAD_SEGMENTS_MIN 4
+#define TABLESPACES "pg_tblspc/"
 
 static const char REACHED_SQL[] =
     "SELECT pg_catalog.concat(pg_catalog.pg_last_wal_replay_lsn(), ', last commit ', coalesce("
@@ -36,6 +38,9 @@ static const char BEFORE_LAST_COMMIT_SQL[] =
     "SELECT coalesce('recovery_target_time=' || to_char(pg_last_xact_replay_timestamp(),"
     " 'YYYY-MM-DD HH24:MI:SS.USOF'), 'recovery_target=immediate')";
 static const char NEXT_RECORD_SQL[] = "SELECT 'recovery_target_lsn=' || pg_last_wal_replay_lsn()";
+
+#define DATABASE_SQL "SELECT datname FROM pg_database WHERE oid = %u AND datallowconn"
+#define RELATION_SQL "SELECT current_database() || '.' || pg_filenode_relation(%u, %u)::text"
 
 static const char END_SQL[] = "SELECT pg_last_wal_replay_lsn()";
 static const char LAST_COMMIT_SQL[] =
@@ -94,6 +99,9 @@ restore_recover(struct plan *p, struct recovery *r, struct err *err)
     /* A new cluster has its tablespaces where they were, and pgBackRest wants those empty. */
     const bool is_founding = !r->is_disposable && r->task->conninfo[0] == '\0';
 
+    /* A drill that restores its databases in batches reports the damage of all batches. */
+    TRY(driver_find_damage(
+        &p->catalog, p->backup, p->is_opened ? &p->databases : NULL, &p->damage, err));
     TRY(recovery_open(r, err));
     TRY(driver_restore(p->backup->label,
                        r->data,
@@ -113,14 +121,47 @@ restore_recover(struct plan *p, struct recovery *r, struct err *err)
     return rc;
 }
 
-int
-restore_finish(const struct plan *p, struct recovery *r, int rc, struct err *said)
+/* Asks the restored server which table or index has the first damaged page. That can fail, for
+ * example if the WAL has dropped the database; the page is then known only by its file. */
+static void
+name_damaged_relation(struct damage *d, const struct recovery *r)
 {
+    const char *file = strrchr(d->path, '/');
+    const char *tablespace = text_begins(d->path, TABLESPACES) ? d->path + strlen(TABLESPACES) : "";
+    char sql[128];
+    char *database = NULL;
+    char *relation = NULL;
+
+    (void)snprintf(sql, sizeof sql, DATABASE_SQL, (unsigned)d->database);
+    if (file != NULL && recovery_ask(r, "template1", sql, &database, NULL) == HA_OK &&
+        database[0] != '\0') {
+        (void)snprintf(sql,
+                       sizeof sql,
+                       RELATION_SQL,
+                       (unsigned)strtoul(tablespace, NULL, 10),
+                       (unsigned)strtoul(file + 1, NULL, 10));
+        if (recovery_ask(r, database, sql, &relation, NULL) == HA_OK) {
+            (void)text_copy(d->relation, sizeof d->relation, relation);
+            text_make_printable(d->relation);
+        }
+    }
+    free(database);
+    free(relation);
+}
+
+int
+restore_finish(struct plan *p, struct recovery *r, int rc, struct err *said)
+{
+    char warning[DAMAGE_WARNING_MAX];
     char *reached = NULL;
 
     if (rc == HA_OK) {
         rc = recovery_ask(r, "template1", REACHED_SQL, &reached, said);
     }
+    if (rc == HA_OK && p->damage.n_pages > 0) {
+        name_damaged_relation(&p->damage, r);
+    }
+    damage_write_warning(&p->damage, warning);
     const int stopped = recovery_stop(r, rc == HA_OK ? said : NULL);
 
     if (rc == HA_OK && stopped == HA_OK) {
@@ -128,7 +169,7 @@ restore_finish(const struct plan *p, struct recovery *r, int rc, struct err *sai
                       HA_OK,
                       "backup %s%s of cluster %s, replayed to %s, on timeline %u",
                       p->backup->label,
-                      p->backup->has_bad_pages ? ", WITH DAMAGED PAGES," : "",
+                      warning,
                       p->catalog.cluster,
                       reached,
                       (unsigned)p->catalog.history[0].timeline);
@@ -341,6 +382,7 @@ static int
 serve_copy(const struct task *task, struct plan *p, struct err *said)
 {
     char data[TASK_PATH_MAX];
+    char damage[DAMAGE_TEXT_MAX];
     struct recovery r = {.task = task, .data = data, .is_disposable = true, .is_opened = true};
 
     (void)PATH_FORMAT(data, "%s/data", task->into);
@@ -348,6 +390,10 @@ serve_copy(const struct task *task, struct plan *p, struct err *said)
     room_watch(task);
     int rc = make_copy(p, &r, said);
 
+    if (p->damage.n_pages > 0) {
+        damage_describe(&p->damage, damage);
+        r.damage = damage;
+    }
     rc = rc == HA_OK ? recovery_read(&r, said) : rc;
     rc =
         rc == HA_OK ? reading_serve(&r, (unsigned)strtoul(task->arguments[0], NULL, 10), said) : rc;

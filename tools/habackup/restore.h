@@ -14,8 +14,7 @@
 int restore_recover(struct plan *p, struct recovery *r, struct err *err) HA_MUST_CHECK;
 
 /* Stops the server, and says how far it came. `rc` is that of what was done with it. */
-int
-restore_finish(const struct plan *p, struct recovery *r, int rc, struct err *said) HA_MUST_CHECK;
+int restore_finish(struct plan *p, struct recovery *r, int rc, struct err *said) HA_MUST_CHECK;
 
 /* Makes task->into the data of a stopped primary, as they were at task->target. */
 int restore_primary(const struct task *task, struct err *said) HA_MUST_CHECK;

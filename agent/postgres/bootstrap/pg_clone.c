@@ -163,10 +163,13 @@ on_line(struct pg_job *job, void *data, const char *line)
         if (strncmp(name, NEEDED[i], n) == 0 && (name[n] == '/' || (int)n == len)) {
             (void)err_set(&run->obstacle,
                           HA_EREFUSED,
-                          "%s cannot send %.*s; if it is a link, put its target in its place: %s",
+                          "%s cannot send %.*s; %s: %s",
                           job->from,
                           len,
                           name,
+                          strstr(line, "checksum") != NULL
+                              ? "the file has a damaged page"
+                              : "if it is a link, put its target in its place",
                           line);
             return false;
         }
@@ -233,6 +236,11 @@ take_base_backup(struct pg_job *job, const struct clone *clone)
     if (clone->wal[0] != '\0') {
         options[n++] = "--waldir";
         options[n++] = clone->wal;
+    }
+    /* A cluster that is restored from a backup with a damaged page has no better copy of that page.
+     * With verification it would never get a standby, and its commits would wait for one. */
+    if (job->pg->config.restore_from[0] != '\0' && job->pg->facts.data == PG_DATA_EMPTY) {
+        options[n++] = "--no-verify-checksums";
     }
     if (clone->has_slot) {
         options[n++] = "-S";

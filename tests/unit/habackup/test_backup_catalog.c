@@ -13,6 +13,7 @@
 #include <cmocka.h>
 
 #include "tools/habackup/catalog.h"
+#include "tools/habackup/damage.h"
 #include "tools/habackup/databases.h"
 
 #define BACKUP(label, segment, start, stop, at)                                                    \
@@ -154,12 +155,47 @@ a_manifest_gives_the_sizes_of_databases_in_all_tablespaces(void **state)
     databases_free(&d);
 }
 
+static void
+a_manifest_gives_the_damaged_pages_of_the_restored_databases(void **state)
+{
+    static const char *const LINES[] = {
+        "pg_data/base/20/1={\"checksum-page\":true,\"size\":8192}\n",
+        "pg_data/base/20/2_fsm={\"checksum-page\":false,\"checksum-page-error\":[[3,5],9]}\n",
+        "pg_data/base/20/3={\"checksum-page\":false,\"checksum-page-error\":[\n",
+        "pg_tblspc/9/PG_17_202406281/21/5.1={\"checksum-page\":false,\"size\":7}\n"};
+    struct database both[] = {{.oid = 20}, {.oid = 21}};
+    const struct databases databases = {both, HA_COUNT_OF(both)};
+    static const struct {
+        bool leaves_out[2];
+        const char *warning;
+    } ROWS[] = {
+        {{false, false}, ", WITH DAMAGED PAGES: page 3 of base/20/2_fsm and 4 more,"},
+        {{true, false}, ", WITH DAMAGED PAGES: a page of pg_tblspc/9/PG_17_202406281/21/5.1,"},
+        {{true, true}, ""},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(ROWS); i++) {
+        struct damage damage = {.skipped = &databases};
+        char warning[DAMAGE_WARNING_MAX];
+
+        both[0].is_left_out = ROWS[i].leaves_out[0];
+        both[1].is_left_out = ROWS[i].leaves_out[1];
+        for (size_t k = 0; k < HA_COUNT_OF(LINES); k++) {
+            damage_take_line(&damage, LINES[k]);
+        }
+        damage_write_warning(&damage, warning);
+        assert_string_equal(warning, ROWS[i].warning);
+    }
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(descent_is_followed_through_a_major_upgrade),
         cmocka_unit_test(a_manifest_gives_the_sizes_of_databases_in_all_tablespaces),
+        cmocka_unit_test(a_manifest_gives_the_damaged_pages_of_the_restored_databases),
         cmocka_unit_test(every_missing_segment_is_named),
         cmocka_unit_test(a_backup_beyond_a_fork_or_the_target_is_never_chosen),
         cmocka_unit_test(the_newest_backup_before_a_target_is_found_by_time_and_by_lsn),

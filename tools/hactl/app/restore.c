@@ -92,6 +92,28 @@ load(struct app *app, struct staging *staging, const json_t *page, int64_t bytes
     client_end_dump(app, pid);
 }
 
+/* pg_dump stops at a damaged page, so one such page would make the rest of the database
+ * unrestorable. The two settings only affect the temporary copy, which then reads a page with a
+ * wrong checksum as it is, and an unreadable page as empty. */
+static void
+read_past_damage(const struct app *app, json_t *page)
+{
+    const char *damage = picture_text(page, "damage");
+
+    if (*damage == '\0') {
+        return;
+    }
+    (void)fprintf(app->change.context->err,
+                  "hactl: warning: the backup has damaged pages: %s. Rows on these pages may be "
+                  "wrong or missing in the restored database, so check them afterwards.\n",
+                  damage);
+    (void)json_object_set_new(
+        page,
+        "options",
+        json_sprintf("%s -c ignore_checksum_failure=on -c zero_damaged_pages=on",
+                     picture_text(page, "options")));
+}
+
 static void
 restore_from(struct app *app, const json_t *page)
 {
@@ -136,6 +158,7 @@ app_restore(struct app *app)
                   app->name,
                   c->options.typed_time.spoken);
     if (open_copy(c, &page, &was_open, &app->err) == HA_OK) {
+        read_past_damage(app, page);
         restore_from(app, page);
         staging_remove(app);
         if (!was_open) {

@@ -127,6 +127,13 @@ open_backups(struct context *c)
             &ch, "%s", text[0] != '\0' ? text : "the copy was closed, or its agent has restarted");
         status = EXIT_REFUSED;
     }
+    if (status == EXIT_YES && picture_text(page, "damage")[0] != '\0') {
+        (void)fprintf(c->err,
+                      "hactl: warning: the backup has damaged pages: %s. Queries and dumps that "
+                      "read these pages fail, but all other data are readable. To read the damaged "
+                      "pages anyway, run this in psql first: SET ignore_checksum_failure = on\n",
+                      picture_text(page, "damage"));
+    }
     (void)snprintf(done,
                    sizeof done,
                    "Open, read-only: %s\n"
