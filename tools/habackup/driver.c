@@ -75,8 +75,8 @@ driver_is_at_least(unsigned minor)
 }
 
 /* By default, pgBackRest refuses to restore a backup with a damaged page, and to expire anything
- * while that backup is the oldest one. Hawser decides both itself, in the same way for all versions.
- * Older versions would warn about the unknown variable. */
+ * while that backup is the oldest one. Hawser decides both itself, in the same way for all
+ * versions. Older versions would warn about the unknown variable. */
 static void
 tolerate_damaged_pages(void)
 {
