@@ -10,7 +10,7 @@
 
 #define SUFFIX "-restored-"
 
-/* The stack's TZ comes before the zone of this manager's clock. */
+/* This manager's zone is only used if the installation has recorded none. */
 const char *
 restore_target(void)
 {
@@ -25,14 +25,14 @@ restore_target(void)
     if (!is("restore_by", "--time")) {
         return typed;
     }
-    set_here("TZ", *zone != '\0' ? zone : get("zone"));
+    set_here("TZ", *zone != '\0' || is_set("HACTL_TZ") ? zone : get("zone"));
     if (typed_time_read(typed, TYPED_PAST, strtoll(get("begun"), NULL, 10), &understood, &err) !=
         HA_OK) {
         DIE("--time %s: %s", typed, err.text);
     }
     set_here("TZ", zone);
     if (!is("verb", "deploy")) {
-        TELL("complain hawser: the time is %s", understood.spoken);
+        TELL("complain hawser: the time is %s, %s", understood.spoken, understood.distance);
     }
     return format("%s", understood.exact);
 }

@@ -73,6 +73,49 @@ a_time_is_read_in_its_zone(void **unused)
 }
 
 static void
+the_local_zone_comes_first_and_the_distance_is_shown(void **unused)
+{
+    /* TZ, HACTL_TZ, the text; then the moment and its distance, or a part of the refusal */
+    static const char *const ROWS[][5] = {
+        {"Asia/Manila", "", "17:00 PST", "2027-07-01T17:00:00+08:00", "1 hour ago"},
+        {"Europe/Madrid",
+         "",
+         "1:58:30 PST",
+         "2027-07-01T01:58:30-08:00",
+         "1 minute 30 seconds ago"},
+        {"Asia/Kolkata", "", "15:29:59 ist", "2027-07-01T15:29:59+05:30", "1 second ago"},
+        {"Europe/Dublin", "", "8:55 IST", "2027-07-01T08:55:00+01:00", "2 hours 5 minutes ago"},
+        {"Asia/Shanghai", "", "today 20:00 CST", "2027-07-01T20:00:00+08:00", "2 hours from now"},
+        {"America/Chicago", "", "4:00 CST", "2027-07-01T04:00:00-06:00", "0 seconds ago"},
+        {"America/Havana", "", "5:00 CDT", "2027-07-01T05:00:00-04:00", "1 hour ago"},
+        {"America/Chicago", "", "2026-11-01 1:30 CDT", "2026-11-01T01:30:00-05:00", "242 days 3"},
+        {"America/Chicago", "", "2026-11-01 1:30 CST", "2026-11-01T01:30:00-06:00", "242 days 2"},
+        {"Etc/UTC", "", "11:00", "2027-06-30T11:00:00+00:00", "23 hours ago"},
+        {"Etc/UTC", "Europe/Madrid", "11:00", "2027-07-01T11:00:00+02:00", "1 hour ago"},
+        {"", "Japan", "18:00", "2027-07-01T18:00:00+09:00", "1 hour ago"},
+        {"Etc/UTC", "Asia/Manila", "17:00 PST", "2027-07-01T17:00:00+08:00", "1 hour ago"},
+        {"UTC", "Europe/Madrid", "9:00", "2027-07-01T09:00:00+00:00", "1 hour ago"},
+        {"Etc/UTC", "Europe/Madird", "11:00", "HACTL_TZ=Europe/Madird", NULL},
+        {"Etc/UTC", "leapseconds", "11:00", "HACTL_TZ=leapseconds", NULL},
+    };
+
+    (void)unused;
+    for (size_t i = 0; i < HA_COUNT_OF(ROWS); i++) {
+        struct typed_time read;
+        struct err err = {0};
+
+        assert_int_equal(setenv("TZ", ROWS[i][0], 1) + setenv("HACTL_TZ", ROWS[i][1], 1), 0);
+        if (typed_time_read(ROWS[i][2], TYPED_PAST, NOW_S, &read, &err) == HA_OK) {
+            assert_string_equal(read.exact, ROWS[i][3]);
+            assert_memory_equal(read.distance, ROWS[i][4], strlen(ROWS[i][4]));
+        } else if (strstr(err.text, ROWS[i][3]) == NULL) {
+            fail_msg("%s: %s", ROWS[i][2], err.text);
+        }
+    }
+    assert_int_equal(unsetenv("HACTL_TZ"), 0);
+}
+
+static void
 a_span_or_size_is_stored_as_earlier_releases_read_it(void **unused)
 {
     static const char *const ROWS[][3] = {
@@ -143,6 +186,7 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_time_is_read_in_its_zone),
+        cmocka_unit_test(the_local_zone_comes_first_and_the_distance_is_shown),
         cmocka_unit_test(a_span_or_size_is_stored_as_earlier_releases_read_it),
         cmocka_unit_test(a_dump_is_divided_only_between_statements),
     };

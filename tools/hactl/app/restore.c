@@ -3,6 +3,8 @@
  */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+#include <time.h>
 
 #include "base/memory.h"
 #include "tools/hactl/app/client.h"
@@ -144,6 +146,7 @@ void
 app_restore(struct app *app)
 {
     struct context *c = app->change.context;
+    const struct typed_time *moment = &c->options.typed_time;
     json_t *page = NULL;
     bool was_open = false;
 
@@ -154,9 +157,11 @@ app_restore(struct app *app)
     staging_remove(app);
     c->options.uri.database = app->name;
     (void)fprintf(c->err,
-                  "Reading %s from the backups, as it was at %s\n",
+                  "Reading %s from the backups, as it was at %s%s%s\n",
                   app->name,
-                  c->options.typed_time.spoken);
+                  moment->spoken,
+                  moment->distance[0] == '\0' ? "" : ", ",
+                  moment->distance);
     if (open_copy(c, &page, &was_open, &app->err) == HA_OK) {
         read_past_damage(app, page);
         restore_from(app, page);
@@ -166,6 +171,29 @@ app_restore(struct app *app)
         }
     }
     json_decref(page);
+}
+
+/* The name of a kept database ends with the time of the swap in UTC, as YYYYMMDD_HHMMSS. */
+static void
+show_time_of_swap(const struct app *app, const char *kept)
+{
+    const char *stamp = kept + strlen(kept) - MIN(strlen(kept), strlen("YYYYMMDD_HHMMSS"));
+    const int64_t now_s = (int64_t)time(NULL);
+    struct tm utc = {0};
+    struct typed_time moment;
+    char ago[32];
+
+    if (strptime(stamp, "%Y%m%d_%H%M%S", &utc) == NULL) {
+        return;
+    }
+    (void)snprintf(ago, sizeof ago, "%llds ago", (long long)MAX(now_s - timegm(&utc), 1));
+    if (typed_time_read(ago, TYPED_PAST, now_s, &moment, NULL) == HA_OK) {
+        (void)fprintf(app->change.context->err,
+                      "%s has the data as they were at %s, %s\n",
+                      kept,
+                      moment.spoken,
+                      moment.distance);
+    }
 }
 
 void
@@ -180,6 +208,7 @@ app_undo(struct app *app)
     if (*kept == '\0' && app->err.code == HA_OK) {
         (void)err_set(&app->err, HA_EINVAL, "no former database of %s is kept", app->name);
     }
+    show_time_of_swap(app, kept);
     (void)snprintf(
         text, sizeof text, "Put %s back, which lacks all that was committed since?", kept);
     app_confirm(app, text);

@@ -117,7 +117,13 @@ open_backups(struct context *c)
         (void)json_object_set_new(body, "idle_seconds", json_integer((o->idle_ms + 999) / 1000));
     }
     if (!c->options.is_json) {
-        (void)fprintf(c->err, "Reading the backups up to %s\n", c->options.typed_time.spoken);
+        const struct typed_time *moment = &c->options.typed_time;
+
+        (void)fprintf(c->err,
+                      "Reading the backups up to %s%s%s\n",
+                      moment->spoken,
+                      moment->distance[0] == '\0' ? "" : ", ",
+                      moment->distance);
     }
     status = ask(&ch, body, &page);
     const char *text = picture_text(page, "text");

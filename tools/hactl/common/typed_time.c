@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/stat.h>
 #include <time.h>
 
 #include "base/names.h"
+#include "base/system/small_file.h"
 #include "base/system/timestamp.h"
 #include "base/text.h"
 #include "base/units.h"
@@ -17,8 +17,10 @@
 #define SPAN_MAX_S (10000 * DAY_S)
 #define TEXT_MAX 96
 #define ZONES "/usr/share/zoneinfo/"
+#define TZ_OF_STACK "Etc/UTC" /* what stack.yml passes if the user has not set TZ */
 
-/* Logs print these. Others, such as CST and IST, have several meanings. */
+/* Logs print these. Others, such as CST and IST, have several meanings, so they are only accepted
+ * if the local zone uses them. */
 static const struct {
     const char *names;
     int hours;
@@ -107,6 +109,38 @@ describe(int64_t at_s, const char *fraction, struct typed_time *out)
     out->at_s = at_s + (fraction[strspn(fraction, ".0")] != '\0');
 }
 
+/* The largest unit, and the next smaller one. */
+static void
+describe_distance(int64_t now_s, struct typed_time *out)
+{
+    static const struct {
+        const char *name;
+        int64_t seconds;
+    } UNITS[] = {{"day", DAY_S}, {"hour", 3600}, {"minute", 60}, {"second", 1}};
+    int64_t rest_s = llabs(out->at_s - now_s);
+    size_t first = 0;
+    size_t len = 0;
+
+    while (first + 1 < HA_COUNT_OF(UNITS) && rest_s < UNITS[first].seconds) {
+        first++;
+    }
+    for (size_t i = first; i < first + 2 && i < HA_COUNT_OF(UNITS); i++) {
+        const int n = (int)(rest_s / UNITS[i].seconds);
+
+        rest_s %= UNITS[i].seconds;
+        if (n > 0 || i == first) {
+            len += (size_t)snprintf(out->distance + len,
+                                    sizeof out->distance - len,
+                                    "%d %s%s ",
+                                    n,
+                                    UNITS[i].name,
+                                    n == 1 ? "" : "s");
+        }
+    }
+    (void)text_copy(
+        out->distance + len, sizeof out->distance - len, out->at_s > now_s ? "from now" : "ago");
+}
+
 /* Moves `at` behind the word and its blanks. */
 static bool
 take_word(const char **at, const char *word)
@@ -174,12 +208,44 @@ read_clock(const char *text, struct reading *r)
     return true;
 }
 
-/* The value of TZ for a zone. libc would take an unknown name for UTC. */
+/* libc would take an unknown name, or one of the tables in that directory, for UTC. */
+bool
+typed_time_knows_zone(const char *name)
+{
+    char start[sizeof "TZif"];
+
+    return isalpha((unsigned char)*name) && strchr(name, '.') == NULL &&
+           small_file_read(start, sizeof start, ZONES "%s", name) > 0 && strcmp(start, "TZif") == 0;
+}
+
+/* The value of TZ for an abbreviation that the local zone uses at `near_s`, or in the year before.
+ * That year covers the other season, as for CST in a summer. */
+static bool
+name_local_abbreviation(const char *zone, int64_t near_s, char out[2 * TEXT_MAX])
+{
+    for (int64_t days = 0; isalpha((unsigned char)*zone) && days <= 365; days += 7) {
+        const struct tm tm = local(near_s - days * DAY_S);
+        const int minutes = abs((int)tm.tm_gmtoff) / 60;
+
+        if (tm.tm_zone != NULL && strcasecmp(tm.tm_zone, zone) == 0) {
+            (void)snprintf(out,
+                           2UL * TEXT_MAX,
+                           "%s%c%d:%02d",
+                           tm.tm_zone,
+                           tm.tm_gmtoff < 0 ? '+' : '-',
+                           minutes / 60,
+                           minutes % 60);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The value of TZ for any other zone. */
 static bool
 name_zone(const char *zone, char out[2 * TEXT_MAX])
 {
     char capitals[TEXT_MAX] = "";
-    struct stat file;
     int64_t at_s = 0;
 
     for (size_t i = 0; zone[i] != '\0'; i++) {
@@ -192,9 +258,9 @@ name_zone(const char *zone, char out[2 * TEXT_MAX])
             return true;
         }
     }
-    if (isalpha((unsigned char)*zone) && strchr(zone, '/') != NULL && strchr(zone, '.') == NULL) {
+    if (strchr(zone, '/') != NULL) {
         (void)snprintf(out, 2UL * TEXT_MAX, ZONES "%s", zone);
-        return stat(out, &file) == 0 && S_ISREG(file.st_mode);
+        return typed_time_knows_zone(zone);
     }
     (void)(take_word(&zone, "UTC") || take_word(&zone, "GMT"));
     (void)snprintf(out,
@@ -266,13 +332,13 @@ enter_zone(const char *zone)
     tzset();
 }
 
-int
-typed_time_read(
+/* The process must be in the local zone, and may be in another one afterwards. */
+static int
+read_moment(
     const char *text, enum typed_side side, int64_t now_s, struct typed_time *out, struct err *err)
 {
     struct reading r = {0};
     char trimmed[TEXT_MAX];
-    char own[2 * TEXT_MAX];
     char zone[2 * TEXT_MAX];
     int64_t distance_s = 0;
 
@@ -280,7 +346,6 @@ typed_time_read(
          len > 0 && isspace((unsigned char)trimmed[len - 1]);) {
         trimmed[--len] = '\0';
     }
-    tzset();
     if (strcasecmp(trimmed, "now") == 0 || read_distance(trimmed, &distance_s)) {
         describe(now_s + distance_s, "", out);
         return HA_OK;
@@ -291,17 +356,41 @@ typed_time_read(
     if (*r.zone == '\0') {
         return place_near(&r, side, now_s, out, err);
     }
-    if (!name_zone(r.zone, zone)) {
+    if (!name_local_abbreviation(r.zone, r.has_date ? r.wall_s : now_s, zone) &&
+        !name_zone(r.zone, zone)) {
         return err_set(err,
                        HA_EINVAL,
                        "%s is no known time zone; allowed: a time of a 24-hour clock, with UTC, an "
                        "offset such as +01:00, or a name such as Europe/Madrid",
                        r.zone);
     }
-    (void)text_copy(own, sizeof own, environment_or("TZ", ""));
     enter_zone(zone);
-    const int rc = place_near(&r, side, now_s, out, err);
+    return place_near(&r, side, now_s, out, err);
+}
+
+int
+typed_time_read(
+    const char *text, enum typed_side side, int64_t now_s, struct typed_time *out, struct err *err)
+{
+    const char *recorded = environment_or("HACTL_TZ", "");
+    char own[2 * TEXT_MAX];
+
+    (void)text_copy(own, sizeof own, environment_or("TZ", ""));
+    const bool uses_recorded = *recorded != '\0' && (*own == '\0' || strcmp(own, TZ_OF_STACK) == 0);
+
+    if (uses_recorded && !typed_time_knows_zone(recorded)) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "HACTL_TZ=%.60s is not a known time zone, so no time can be read. Set it to "
+                       "a name such as Europe/Madrid in hawser.env",
+                       recorded);
+    }
+    enter_zone(uses_recorded ? recorded : own);
+    const int rc = read_moment(text, side, now_s, out, err);
 
     enter_zone(own);
+    if (rc == HA_OK) {
+        describe_distance(now_s, out);
+    }
     return rc;
 }
