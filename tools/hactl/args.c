@@ -3,10 +3,13 @@
  */
 #include "tools/hactl/args.h"
 
+#include <ctype.h>
 #include <getopt.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/names.h"
+#include "base/text.h"
 #include "tools/hactl/common/nearest.h"
 #include "tools/hactl/common/options.h"
 
@@ -162,6 +165,33 @@ refuse_option(int key, const char *argument, const char *verb, struct err *err)
                    key == ':' ? "" : option_hint(name, verb));
 }
 
+/* The shell splits `--time 14:30 UTC` into two words, and the second then counts as an argument.
+ * That can be right, as in `--at 03:00 n2`, so this only prepares a hint for a command that fails.
+ * `rest` has the `n_rest` words after the option's value. */
+static void
+note_split_time(
+    const char *option, const char *value, char *const *rest, int n_rest, struct options *out)
+{
+    struct typed_time moment;
+    char whole[80];
+    size_t len = text_copy(whole, sizeof whole, value);
+
+    for (int i = 0; i < n_rest && len + 1 + strlen(rest[i]) < sizeof whole; i++) {
+        if (rest[i][0] == '\0' || (rest[i][0] == '-' && !isdigit((unsigned char)rest[i][1]))) {
+            break; /* an option, unless it is an offset such as -05:00 */
+        }
+        len += (size_t)snprintf(whole + len, sizeof whole - len, " %s", rest[i]);
+        const bool is_time =
+            strcasecmp(rest[i], "am") == 0 || strcasecmp(rest[i], "pm") == 0 ||
+            typed_time_read(whole, TYPED_PAST, (int64_t)time(NULL), &moment, NULL) == HA_OK;
+
+        if (is_time || !out->is_time_split) {
+            (void)snprintf(out->quoted_time, sizeof out->quoted_time, "--%s '%s'", option, whole);
+        }
+        out->is_time_split |= is_time;
+    }
+}
+
 static int
 read_arguments(struct parser *p, int argc, char **argv, struct options *out, struct err *err)
 {
@@ -192,6 +222,9 @@ read_arguments(struct parser *p, int argc, char **argv, struct options *out, str
                                     argv[optind][0] != 0 &&
                                     argv[optind][strspn(argv[optind], "0123456789.")] == 0;
 
+            if (row->arg != NULL && strcmp(row->arg, "TIME") == 0) {
+                note_split_time(row->name, optarg, argv + optind, argc - optind, out);
+            }
             p->given[p->n_given].name = row->name;
             p->given[p->n_given++].text = takes_next ? argv[optind++] : optarg;
         }

@@ -117,6 +117,16 @@ offer_word(const struct context *c, const struct verb *verb)
     }
 }
 
+static void
+offer_quotes(const struct context *c)
+{
+    if (c->options.quoted_time[0] != '\0') {
+        (void)fprintf(c->err,
+                      "hactl: if the time has several words, put it in quotes: %s\n",
+                      c->options.quoted_time);
+    }
+}
+
 enum exit_status
 hactl_run(int argc, char **argv, FILE *out, FILE *err_out)
 {
@@ -128,6 +138,7 @@ hactl_run(int argc, char **argv, FILE *out, FILE *err_out)
     c.err = err_out;
     if (args_parse(argc, argv, &c.options, &err) != HA_OK) {
         (void)fprintf(c.err, "hactl: %s\n", err.text);
+        offer_quotes(&c);
         return EXIT_USAGE;
     }
     const struct verb *verb = args_verb(c.options.verb);
@@ -136,6 +147,9 @@ hactl_run(int argc, char **argv, FILE *out, FILE *err_out)
 
     if (status == EXIT_USAGE && c.options.n_words > 0) {
         offer_word(&c, verb);
+    }
+    if (status == EXIT_USAGE || (status == EXIT_REFUSED && c.options.is_time_split)) {
+        offer_quotes(&c);
     }
     json_decref(c.last_seen);
     return status;

@@ -261,6 +261,39 @@ help_is_short_and_a_typo_gets_the_nearest_name(void **state)
     assert_non_null(strstr(said.out, "\nAs in patronictl: list, show-config, "));
 }
 
+static void
+a_time_without_its_quotes_is_refused_with_a_hint(void **state)
+{
+    static const struct {
+        const char *words[7];
+        const char *hint; /* NULL: the word after the time is an argument */
+    } rows[] = {
+        {{"backups", "open", "--time", "2:30", "pm"}, "--time '2:30 pm'"},
+        {{"backups", "open", "--time", "14:30", "yesterday"}, "--time '14:30 yesterday'"},
+        {{"backups", "open", "--time", "10", "minutes", "ago"}, "--time '10 minutes ago'"},
+        {{"app", "restore", "shop", "--time", "14:29", "-05:00"}, "--time '14:29 -05:00'"},
+        {{"app", "restore", "--time", "14:29", "UTC", "shop"}, "--time '14:29 UTC'"},
+        {{"restart", "--at", "2099-01-31", "03:00", "n2"}, "--at '2099-01-31 03:00'"},
+        {{"restart", "n2", "--at", "03:00", "CET", "--force"}, "--at '03:00 CET'"},
+        {{"switchover", "--force", "--scheduled", "3:00", "PM"}, "--scheduled '3:00 PM'"},
+        {{"switchover", "--at", "03:00", "n9", "--force"}, NULL},
+    };
+    struct said said;
+
+    (void)state;
+    show_healthy();
+    for (size_t i = 0; i < HA_COUNT_OF(rows); i++) {
+        const char *const *w = rows[i].words;
+
+        RUN(&said, "--url", "%1,%2", w[0], w[1], w[2], w[3], w[4], w[5]);
+        if ((said.status != EXIT_USAGE && said.status != EXIT_REFUSED) ||
+            (strstr(said.err, rows[i].hint != NULL ? rows[i].hint : "quotes") != NULL) !=
+                (rows[i].hint != NULL)) {
+            fail_msg("row %zu: %d %s%s", i, (int)said.status, said.out, said.err);
+        }
+    }
+}
+
 int
 main(int argc, char **argv)
 {
@@ -269,6 +302,7 @@ main(int argc, char **argv)
         cmocka_unit_test(wide_characters_keep_the_frame_straight),
         cmocka_unit_test(what_is_doubtful_changes_nothing),
         cmocka_unit_test(a_time_is_sent_in_utc),
+        cmocka_unit_test(a_time_without_its_quotes_is_refused_with_a_hint),
         cmocka_unit_test(the_doctor_says_what_to_type_when_the_primary_is_lost),
         cmocka_unit_test(yaml_that_is_no_plain_data_is_refused),
         cmocka_unit_test(every_example_parses_and_every_option_has_a_verb),

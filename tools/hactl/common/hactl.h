@@ -134,6 +134,8 @@ struct options {
     int64_t watch_ms;             /* 0 = once */
     int64_t at_s;                 /* Unix time; 0 = now */
     struct typed_time typed_time; /* of --at or --time */
+    char quoted_time[128];        /* that option with the words after it, in quotes; or "" */
+    bool is_time_split;           /* those words look like a part of the time */
     bool has_number;
     uint64_t number;
     struct uri_options uri;

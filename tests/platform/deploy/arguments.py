@@ -1,0 +1,35 @@
+"""No command of deploy/hawser drops a word or an option silently."""
+import copy
+
+import rotations
+
+
+def a_command_refuses_what_it_would_not_use():
+    with rotations.deployed("HA_BACKUP=/mnt/backups\n") as swarm:
+        before = copy.deepcopy(swarm.state)
+        for words, refusal in (
+                ("restore --force --time 2:30 pm", "--time '2:30 pm'"),
+                ("restore --time 2026-07-01T14:29 UTC --force", "--time '2026-07-01T14:29 UTC'"),
+                ("restore --time 14:29 -05:00", "--time '14:29 -05:00'"),
+                ("app restore shop --time 10 minutes ago", "--time '10 minutes ago'"),
+                ("restore saved.tar.gz --latest --force", "'saved.tar.gz'"),
+                ("deploy other.env", "'other.env'"), ("check other.env", "'other.env'"),
+                ("distribute node2", "'node2'"), ("secrets pooler", "'pooler'"),
+                ("secrets --from file", "--from"), ("deploy --undo", "--undo"),
+                ("update --undo", "--undo"), ("restore --latest --force --undo", "--undo"),
+                ("upgrade 18 --step", "--step")):
+            swarm.hawser(words, refusal)
+        if swarm.state != before:
+            yield "a refused command has changed the Swarm"
+
+
+def scripts_with_harmless_arguments_keep_working():
+    with rotations.deployed() as swarm:
+        if "'shop'" not in (said := swarm.hawser("deployed shop")):
+            yield f"there is no warning: {said}"
+        # A script's empty variable in quotes becomes an empty argument.
+        if (done := swarm.run("check", "", "--env", swarm.dir / "env")).returncode != 0:
+            yield done.stderr
+
+
+CHECKS = (a_command_refuses_what_it_would_not_use, scripts_with_harmless_arguments_keep_working)
