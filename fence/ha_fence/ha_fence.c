@@ -21,6 +21,7 @@
 #include "fence/ha_fence/notes.h"
 #include "fence/ha_fence/outdated.h"
 #include "fence/ha_fence/pooling.h"
+#include "fence/ha_fence/quota.h"
 #include "fence/ha_fence/refusals.h"
 #include "fence/ha_fence/replicator.h"
 #include "fence/ha_fence/room.h"
@@ -149,6 +150,7 @@ _PG_init(void)
     fence_init_senders();
     fence_init_sessions();
     fence_init_room_statements();
+    fence_init_quota();  /* before the logins, which count the free places after it */
     fence_init_logins(); /* before the output: it is out of the way again when that begins */
     if (!fence_is_off) {
         fence_init_commit();

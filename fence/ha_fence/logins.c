@@ -122,6 +122,12 @@ reserved_connections(void)
 #endif
 }
 
+int
+fence_places_kept_free(void)
+{
+    return reserved_connections() + SPARE_PLACES;
+}
+
 static bool
 has_free_connections(int n)
 {
@@ -141,7 +147,7 @@ is_crowded(void)
     int n_waiting = 0;
     int n_senders = 0;
 
-    if (!am_walsender && has_free_connections(reserved_connections() + SPARE_PLACES)) {
+    if (!am_walsender && has_free_connections(fence_places_kept_free())) {
         return false;
     }
     for (int i = 0; i < n_logins; i++) {

@@ -6,4 +6,7 @@
 
 void fence_init_logins(void);
 
+/* While so many of max_connections are free, no login is refused or ended for lack of them. */
+int fence_places_kept_free(void);
+
 #endif

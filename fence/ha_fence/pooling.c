@@ -260,6 +260,12 @@ assign_pooling(int value, void *extra)
     ProcessUtility_hook = pooling_process_utility;
 }
 
+bool
+fence_is_lent_by_transaction(void)
+{
+    return pooling > POOLING_IS_SESSION || asked_pooling > POOLING_IS_SESSION;
+}
+
 void
 fence_init_pooling(void)
 {

@@ -116,6 +116,7 @@ EXCEPTIONS = {
     ("parameters", "fence/ha_fence/pooling.c"): "the same hook",
     ("parameters", "fence/ha_fence/room_statements.c"): "the same hook",
     ("parameters", "fence/ha_fence/replicator.c"): "the same hook",
+    ("parameters", "fence/ha_fence/quota.c"): "getnameinfo() has seven",
     ("parameters", "raft/io_load.c"): "libraft's raft_io.load has seven",
     ("contract", "fence/ha_fence/ha_fence.c"): "PostgreSQL wants its postgres.h first",
 }

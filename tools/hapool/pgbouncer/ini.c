@@ -115,6 +115,16 @@ put_tracked(FILE *f, const struct hapool_config *c)
     (void)fprintf(f, "%s%s\n", own[0] == 0 ? "" : ", ", own);
 }
 
+/* The user's own statements for idle connections need the mark too. An empty one turns them off. */
+static const char *
+mark_for(const char *name, const char *value)
+{
+    const bool is_statement =
+        strcmp(name, "server_reset_query") == 0 || strcmp(name, "server_check_query") == 0;
+
+    return is_statement && value[0] != 0 ? POOLED_MARK : "";
+}
+
 static void
 put_databases(FILE *f, const struct hapool_config *c, const char *hosts, const char *pooling)
 {
@@ -176,7 +186,10 @@ ini_write(const struct hapool_config *config, uint16_t port, const struct aim *a
     put_tls(o.f, config, hosts);
     (void)fputs("; PGBOUNCER_CONF\n", o.f);
     for (unsigned i = 0; i < config->settings.n; i++) {
-        (void)fprintf(o.f, "%s = %s\n", config->settings.of[i].name, config->settings.of[i].value);
+        const char *setting = config->settings.of[i].name;
+        const char *value = config->settings.of[i].value;
+
+        (void)fprintf(o.f, "%s = %s%s\n", setting, mark_for(setting, value), value);
     }
     (void)fputs("; Whatever PGBOUNCER_CONF says\n", o.f);
     if (port == config->port_session) {
