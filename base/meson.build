@@ -19,6 +19,7 @@ base_lib = static_library('base',
 base_dep = declare_dependency(link_with: base_lib, include_directories: root_inc)
 
 # What needs the operating system, and so is not for the pure core.
+tcp_watch_source = files('system/tcp_watch.c') # the poolers' libraries have it too
 system_lib = static_library('system',
   'system/address.c',
   'system/beat_timers.c',
@@ -30,6 +31,7 @@ system_lib = static_library('system',
   'system/program.c',
   'system/small_file.c',
   'system/span.c',
+  tcp_watch_source,
   'system/timestamp.c',
   dependencies: base_dep)
 system_dep = declare_dependency(link_with: system_lib, dependencies: base_dep)

@@ -10,6 +10,11 @@ services:
 
   haproxy:
     image: ${HAWSER_HAPROXY_IMAGE:-haproxy:2.6}
+    # By these, haproxy.cfg decides how long it waits for a primary that does not respond.
+    environment:
+      HA_FAILOVER: ${HA_FAILOVER:-}
+      HA_LEASE_MS: ${HA_LEASE_MS:-}
+      HA_SHORT_LEASE_MS: ${HA_SHORT_LEASE_MS:-}
     configs:
       - source: haproxy
         target: /usr/local/etc/haproxy/haproxy.cfg

@@ -59,8 +59,7 @@ class Gateway(labs.Node):
         was_on = self.init and self.init.alive()
         super().power_on()
         if not was_on:
-            # As the container's sysctl: Pgpool 4.3 searches through attached servers without end.
-            self.exec("sysctl", "-q", "-w", "net.ipv4.tcp_syn_retries=1")
+            self.exec("sysctl", "-q", "-w", *shipped.sysctls("pgpool"))
             self.exec("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", "/root")
 
     def program(self):
@@ -164,6 +163,8 @@ class HAProxy(labs.Node):
             p = subprocess.Popen(
                 ["nsenter", "-t", str(self.init.pid), "-m", "-u", "-n", "-p", "haproxy", "-W",
                  "-db", "-f", f"{self.dir}/haproxy.cfg"],
+                env={"PATH": os.environ["PATH"],
+                     **shipped.environment("haproxy", self.lab.nodes[0].full_env())},
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
         self.lab.popen.append(p)
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 DEPLOY = Path(__file__).resolve().parents[2] / "deploy"
 FILES = {"database": "stack.yml", "pgpool": "stack.yml", "witness": "witness.yml",
-         "pgbouncer": "pgbouncer.yml"}
+         "pgbouncer": "pgbouncer.yml", "haproxy": "haproxy.yml"}
 # The stack and the Debian packages give this role different names; labs have that of the packages.
 NAMES = {"REPLICATION_USER"}
 
@@ -23,15 +23,25 @@ def starting(n_databases: int = 3, n_witnesses: int = 0, where: str = "all") -> 
             if row and row[0] in ("all", where) and row[column] != "-"}
 
 
-def environment(service: str) -> dict[str, str]:
-    """The variables that a user can set, and that have a value. Addresses and the paths of secrets
-    are not among them: a lab has its own."""
+def _definition(service: str) -> str:
     text = (DEPLOY / FILES[service]).read_text()
     block = re.search(rf"^  {service}:\n(?:    .*\n|\n)*", text, re.M)
     assert block, f"deploy/{FILES[service]} has no service {service}"
-    chosen = settings()
+    return block[0]
+
+
+def sysctls(service: str) -> list[str]:
+    """As arguments of sysctl(8)."""
+    return [f"{name}={value}" for name, value in
+            re.findall(r"^      (net\.[\w.]+): (\d+)$", _definition(service), re.M)]
+
+
+def environment(service: str, chosen: dict[str, str] | None = None) -> dict[str, str]:
+    """The variables that a user can set, and that have a value, with `chosen` in the place of
+    hawser.env. Addresses and the paths of secrets are not among them: a lab has its own."""
+    chosen = settings() if chosen is None else chosen
     found = {name: chosen.get(name, default) for name, default in
-             re.findall(r"^      (\w+): \$\{\1:-([^}]*)\}$", block[0], re.M)}
+             re.findall(r"^      (\w+): \$\{\1:-([^}]*)\}$", _definition(service), re.M)}
     return {name: value for name, value in found.items() if value and name not in NAMES}
 
 

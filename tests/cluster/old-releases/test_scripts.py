@@ -135,6 +135,7 @@ def test_both_scripts_give_the_same_services_and_refusals(seed, tmp_path):
     # test_files.py compares the compose files themselves.
     for path in shutil.copytree(f"{ROOT}/deploy", tmp_path / "new/deploy").glob("*.yml"):
         shutil.copy(path, tmp_path / "old/deploy")
+    shutil.copy(f"{ROOT}/deploy/haproxy.cfg", tmp_path / "old/deploy")  # its sum names a config
     with docker_model.Engine(dice.choice((1, 2, 3, 3, 3, 4, 5))) as engine:
         draw_swarm(dice, engine)
         for n in range(FILES_OF_A_SEED):

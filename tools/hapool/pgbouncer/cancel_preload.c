@@ -21,6 +21,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/system/tcp_watch.h"
 #include "tools/hapool/watch_preload.h"
 
 #define EXPORTED __attribute__((visibility("default")))
@@ -101,6 +102,7 @@ connect(int fd, __CONST_SOCKADDR_ARG addr, socklen_t len)
     if (fd >= 0 && len >= sizeof(struct sockaddr_in) &&
         (to->sa_family == AF_INET || to->sa_family == AF_INET6)) {
         remember((size_t)fd, to, len);
+        tcp_watch(fd);
     }
     return (int)syscall(SYS_connect, fd, to, len);
 }

@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <sys/param.h>
 
+#include "base/system/tcp_watch.h"
 #include "tools/hapool/pgpool/request.h"
 
 #define LOOK_MS 50      /* a change of the table ends this wait by a signal */
@@ -33,6 +34,19 @@ connect_is_for_table(const struct sockaddr *to)
            ntohs(((const struct sockaddr_in *)(const void *)to)->sin_port) == table->port;
 }
 
+/* Pgpool sets no keepalives on these sockets. Its main process forks, so it gets no thread. */
+int
+connect_to_server(int fd, const struct sockaddr *to, socklen_t len)
+{
+    if (to->sa_family == AF_INET || to->sa_family == AF_INET6) {
+        tcp_keep_alive(fd);
+        if (frontend.fd >= 0) {
+            tcp_watch(fd);
+        }
+    }
+    return preload_connect(fd, to, len);
+}
+
 /* A new socket takes the number of Pgpool's, which may have failed, or have another family. */
 static bool
 begin_connection(int fd, const struct table *table, uint32_t node)
@@ -49,7 +63,7 @@ begin_connection(int fd, const struct table *table, uint32_t node)
     const bool is_begun =
         own >= 0 && dup2(own, fd) == fd &&
         setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)) == 0 &&
-        (preload_connect(fd, to->ai_addr, to->ai_addrlen) == 0 || errno == EINPROGRESS);
+        (connect_to_server(fd, to->ai_addr, to->ai_addrlen) == 0 || errno == EINPROGRESS);
 
     if (own >= 0) {
         (void)close(own);

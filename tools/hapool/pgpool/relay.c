@@ -19,6 +19,7 @@
 #include "base/memory.h"
 #include "base/path.h"
 #include "base/system/clock.h"
+#include "base/system/tcp_watch.h"
 #include "tools/hapool/pgpool/request.h"
 
 #define ANSWER_MS 2000       /* then the next server is tried */
@@ -99,7 +100,8 @@ ask(const char *address, const char *port, const void *request, size_t len, int 
             connect(fd, to->ai_addr, to->ai_addrlen) == 0 || errno == EINPROGRESS;
 
         (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-        (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+        tcp_keep_alive(fd);
+        tcp_watch(fd);
         if (!is_connecting || !is_ready(fd, POLLOUT, until) || fcntl(fd, F_SETFL, 0) != 0 ||
             !send_all(fd, request, len) || !is_ready(fd, POLLIN, until)) {
             (void)close(fd);
