@@ -16,6 +16,10 @@
 
 /* Without these, a machine that has lost power is awaited for two hours. */
 #define KEEPALIVES "--dbname=keepalives_idle=10 keepalives_interval=5 keepalives_count=4"
+/* Keepalives do not cover a statement that was sent to a lost machine. This timeout also ends a
+ * COPY of which the server reads nothing, so it is longer for psql. pg_dump sends no rows. */
+#define DUMP_TIMEOUTS KEEPALIVES " tcp_user_timeout=30000"
+#define PSQL_TIMEOUTS KEEPALIVES " tcp_user_timeout=60000"
 
 void
 client_find(const struct app *app, const char *name, char out[PATH_MAX])
@@ -74,7 +78,7 @@ client_start_dump(const struct app *app, const char *option, int out)
                                   "pg_database WHERE datname = $1",
                                   app->name));
     char program[PATH_MAX];
-    const char *const argv[] = {program, "--no-password", KEEPALIVES, encoding, option, NULL};
+    const char *const argv[] = {program, "--no-password", DUMP_TIMEOUTS, encoding, option, NULL};
 
     client_find(app, "pg_dump", program);
     export_login(app, PQuser(app->control.conn), app->name);
@@ -116,7 +120,7 @@ void
 app_psql(struct app *app)
 {
     const struct options *o = &app->change.context->options;
-    const char *argv[HACTL_WORDS_MAX + 1] = {"psql", KEEPALIVES};
+    const char *argv[HACTL_WORDS_MAX + 1] = {"psql", PSQL_TIMEOUTS};
     struct uri_options superuser = {0};
 
     memcpy(argv + 2, o->words + 2, (size_t)(o->n_words - 2) * sizeof *argv);

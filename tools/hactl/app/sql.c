@@ -1,16 +1,11 @@
 #include "tools/hactl/app/sql.h"
 
 #include <ctype.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/memory.h"
 #include "tools/hactl/gateway/query.h"
-
-/* Rows for a machine that has lost power would be sent again for a quarter of an hour. */
-static const unsigned SILENCE_MS = 60000;
 
 static void
 ignore_notice(void *data, const char *message)
@@ -34,8 +29,6 @@ sql_open_as(const struct sql_server *server,
     if (sql_is_well(&s) &&
         query_connect(&login, server->picture, server->member, &s.conn, s.err) == HA_OK) {
         (void)PQsetNoticeProcessor(s.conn, ignore_notice, NULL);
-        (void)setsockopt(
-            PQsocket(s.conn), IPPROTO_TCP, TCP_USER_TIMEOUT, &SILENCE_MS, sizeof SILENCE_MS);
     }
     sql_run(&s,
             SQL("SET search_path = pg_catalog; SELECT set_config(name, '0', false) FROM "
@@ -80,7 +73,13 @@ check(const struct sql *s, const PGresult *r)
 
     if (sql_is_well(s) && PQresultStatus(r) == PGRES_FATAL_ERROR) {
         message = message != NULL ? message : PQerrorMessage(s->conn);
-        (void)err_set(s->err, HA_EFAILED, "%.*s", (int)strcspn(message, "\n"), message);
+        (void)err_set(s->err,
+                      HA_EFAILED,
+                      "%s%.*s",
+                      PQstatus(s->conn) == CONNECTION_BAD ? "lost the connection to the server: "
+                                                          : "",
+                      (int)strcspn(message, "\n"),
+                      message);
         (void)without_controls(s->err->text);
     }
     return sql_is_well(s);

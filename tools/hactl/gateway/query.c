@@ -9,6 +9,7 @@
 
 #include "base/system/address.h"
 #include "base/system/clear_password.h"
+#include "base/system/tcp_watch.h"
 #include "tools/hactl/common/editor.h"
 #include "tools/hactl/common/environment.h"
 #include "tools/hactl/common/printable.h"
@@ -188,6 +189,9 @@ log_in(
         PQfinish(*conn);
         (void)snprintf(pins, sizeof pins, PINS " %s -c transaction_timeout=0", more);
         rc = query_log_in((const char *const(*)[2])pairs, HA_COUNT_OF(pairs), conn, err);
+    }
+    if (rc == HA_OK) {
+        tcp_watch(PQsocket(*conn));
     }
     key_wipe(&password, sizeof password);
     return rc;
