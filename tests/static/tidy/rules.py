@@ -240,10 +240,11 @@ def rule_width(tree):
             if len(line) > 100 and not is_table:
                 yield path, n, f"{len(line)} columns, 100 are allowed"
     for path in tree.named(".md"):
+        is_output = False
         for n, line in enumerate(tree.lines(path), 1):
-            if line.startswith("|"):  # a row cannot be wrapped, so only what it shows counts
-                line = re.sub(r"\[([^\]]*)\]\([^)]*\)", r"\1", line)
-            if len(line) > 120:
+            is_output = line == "```text" or (is_output and line != "```")
+            # A program's output and a table row cannot be wrapped.
+            if len(line) > 120 and not is_output and not line.lstrip().startswith("|"):
                 yield path, n, f"{len(line)} columns, 120 are allowed"
 
 

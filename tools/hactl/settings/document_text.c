@@ -7,6 +7,7 @@
 #include "agent/config/spelling.h"
 #include "base/memory.h"
 #include "base/names.h"
+#include "base/text.h"
 #include "store/document/tag.h"
 #include "tools/hactl/common/picture.h"
 
@@ -272,19 +273,22 @@ fold(char *text)
     return text;
 }
 
+const char *
+document_canonical(const char *section, const char *name, const char *value)
+{
+    const struct document_entry entry = {document_section_of(section), "", name, value};
+
+    return entry.section == DOCUMENT_AGENT ? spelling_canonical(name, value)
+           : entry.section == DOCUMENT_TAG ? tag_canonical(&entry)
+                                           : value;
+}
+
 void
-document_fold_keywords(const char *section, const char *name, char *value)
+document_fold_keywords(const char *section, char *value)
 {
     bool is_in_quotes = false;
     bool is_keyword = true;
 
-    /* An agent before 0.3.0 stores what it gets. No canonical spelling is a longer one. */
-    const struct document_entry entry = {document_section_of(section), "", name, value};
-    const char *canonical = entry.section == DOCUMENT_AGENT ? spelling_canonical(name, value)
-                            : entry.section == DOCUMENT_TAG ? tag_canonical(&entry)
-                                                            : value;
-
-    memmove(value, canonical, strlen(canonical) + 1);
     for (char *c = value; is_of_options(section) && *c != 0; c++) {
         is_in_quotes ^= *c == '"';
         if (!is_in_quotes && (*c == ' ' || *c == '\t')) {
@@ -371,7 +375,7 @@ read_value(struct reader *r, const char *name, char **value)
         return "a quoted value ends with its closing quote; a quote inside it is written twice";
     }
     note_doubt(r, unquote(text, '\'') ? NULL : doubt_of_value(r->section, name, text));
-    document_fold_keywords(r->section, name, text);
+    document_fold_keywords(r->section, text);
     return NULL;
 }
 
@@ -424,6 +428,7 @@ read_entry(struct reader *r, char *line)
             return fault;
         }
     }
+    const char *canonical = document_canonical(r->section, name, value);
     json_t *key = json_sprintf("%s %s %s", r->section, r->scope, name);
     const bool is_twice =
         key != NULL && name[0] != 0 && json_object_get(r->seen, json_string_value(key)) != NULL;
@@ -436,7 +441,7 @@ read_entry(struct reader *r, char *line)
     /* clang-format off */
     if (json_array_append_new(json_object_get(r->page, "entries"),
                               json_pack("{s:s, s:s, s:s, s:s}", "section", r->section,
-                                        "scope", r->scope, "name", name, "value", value)) != 0) {
+                                        "scope", r->scope, "name", name, "value", canonical)) != 0) {
         /* clang-format on */
         return "it is not UTF-8";
     }
@@ -488,6 +493,12 @@ document_parse(const char *text, size_t len, json_t **page, struct err *err)
     if (has_nul) {
         (void)err_add(&faults, "it has a NUL byte", "line %lld", r.line);
     }
+    if (len > 0 && text[len - 1] != '\n' && json_object_get(r.page, "version") != NULL) {
+        note_doubt(&r,
+                   "the last line has no line break, so the file may be incomplete; entries that "
+                   "are missing from the file are removed");
+        (void)json_object_set_new(r.page, "unfinished", json_stringn_nocheck(text, len));
+    }
     /* As an empty file, it is more often an accident than the wish to remove everything. With a
      * version it is what `settings show` prints where nothing is declared. */
     if (faults.code == HA_OK && r.section == NULL && json_object_get(r.page, "version") == NULL) {
@@ -501,4 +512,22 @@ document_parse(const char *text, size_t len, json_t **page, struct err *err)
     json_decref(r.seen);
     *page = r.page;
     return faults.code == HA_OK ? HA_OK : err_set(err, HA_EINVAL, "%s", faults.text);
+}
+
+bool
+document_is_cut_off(const json_t *parsed, const json_t *original)
+{
+    const char *text = picture_text(parsed, "unfinished");
+    char *printed = NULL;
+    size_t size;
+    FILE *to = MUST(open_memstream(&printed, &size));
+
+    document_print(original, to);
+    REQUIRE(fclose(to) == 0, "there is memory");
+    const char *rest = text[0] != 0 && text_begins(printed, text) ? printed + strlen(text) : "";
+    const size_t n_in_line = strcspn(rest, "\n");
+    const bool is_cut_off = n_in_line > 0 && rest[n_in_line + 1] != 0;
+
+    free(printed);
+    return is_cut_off;
 }
