@@ -14,10 +14,10 @@ forget_lists() { rm -rf /var/lib/apt/lists/*; }
 # Hawser needs OpenSSL 3 and Meson 1.0; the C library tells the age of a release.
 update_lists() {
     local libc
-    command -v apt-get >/dev/null || die "BASE has no apt-get; allowed: an image based on Debian"
+    command -v apt-get >/dev/null || die "the base image (BASE) has no apt-get. Use an image based on Debian"
     libc=$(getconf GNU_LIBC_VERSION)
     dpkg --compare-versions "${libc#* }" ge 2.36 ||
-        die "BASE has $libc; allowed: an image based on Debian 12 (glibc 2.36) or later"
+        die "the base image (BASE) has $libc, which is too old. Use an image based on Debian 12 (glibc 2.36) or later"
     apt-get update --error-on=any
 }
 
@@ -40,14 +40,15 @@ find_major() {
         cut -d / -f 5 | sort -n | tail -n 1) || true
     if [ -z "$major" ]; then
         ! command -v postgres >/dev/null ||
-            die "BASE has $(command -v postgres); allowed: PostgreSQL from packages, in /usr/lib/postgresql"
+            die "the base image (BASE) has PostgreSQL at $(command -v postgres). Use an image with PostgreSQL from" \
+                "Debian packages, in /usr/lib/postgresql"
         major=$(dependencies 'postgresql-[0-9]*' postgresql)
         major=${major#postgresql-}
     fi
     [[ $major =~ ^1[3-9]$ ]] || die "PG_MAJOR=$major: allowed: 13 to 19"
     [ -n "$(apt-cache search --names-only "^postgresql-server-dev-$major\$")" ] ||
         die "PG_MAJOR=$major: the package sources of BASE have no postgresql-server-dev-$major;" \
-            "allowed: the major of its release, or a BASE such as postgres:$major (docs/install/images.md)"
+            "use the major version of that Debian release, or a BASE such as postgres:$major (docs/install/images.md)"
     echo "$major"
 }
 

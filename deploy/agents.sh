@@ -34,7 +34,8 @@ ask_agents() {
     fi
     id=$(member_here)
     if [ -z "$id" ]; then
-        say "HA_HTTP_CLIENT_CERT=required: no member runs on this node now; allowed: a manager that runs one" >&2
+        say "HA_HTTP_CLIENT_CERT=required: the agents require a client certificate, and no Hawser container that has" \
+            "one is running on this node. Run this command on a manager that runs a database or a witness" >&2
         return 3
     fi
     docker exec -e "$as" -e "$cause" ${HA_NODE_LABELS:+-e HA_NODE_LABELS -e HA_MEMBERS -e HACTL_PLANNED} \
@@ -50,13 +51,14 @@ as_operator() {
 # In the place of the job. The container may not have started yet, or be replaced meanwhile.
 declare_from_member() {
     local until=$((SECONDS + 600)) status
-    doing "declaring $PRIMARY_IP"
+    doing "setting $PRIMARY_IP as the primary"
     while :; do
         status=0
         ask_agents hactl declare "$PRIMARY_IP" --number "${HA_DECLARATION:-0}" --wait || status=$?
         [ "$status" -ne 0 ] || return 0
         if [ "$status" -eq 2 ] || [ "$SECONDS" -ge "$until" ]; then
-            die "the primary $PRIMARY_IP is not declared, or does not accept writes yet: $(me status)"
+            die "$PRIMARY_IP could not be set as the primary, or does not accept writes yet. To find the cause, run:" \
+                "$(me status)"
         fi
         meanwhile 5
     done
@@ -83,18 +85,18 @@ tell_tasks() {
     local said
     said=$(docker service ps --no-trunc --format '{{.Node}}: {{.Error}}' "${STACK}_database" 2>&1 |
         grep -v ': $' | sort -u | head -n 9) || true
-    [ -z "$said" ] || say "Swarm says of the databases' tasks:"$'\n'"$said"
-    say "the agents' last log lines: $(me logs)"
+    [ -z "$said" ] || say "Swarm reports these errors for the database tasks:"$'\n'"$said"
+    say "to see the recent logs of the agents, run: $(me logs)"
 }
 
 # The deployment is needed too: under HA_FAILOVER=declared the primary returns by itself to the member that was
 # deployed last.
 tell_drift_of_file() {
     [ -n "${seen[would_move_primary]:-}" ] || return 0
-    echo "Warning: ${set_in[POSTGRES_PRIMARY_NODE]:-${set_in[PRIMARY_IP]:-the environment}}: the primary is" \
-        "${POSTGRES_PRIMARY_NODE:-$PRIMARY_IP} there, but ${seen[head]} in the cluster; the next deployment can" \
+    echo "Warning: ${set_in[POSTGRES_PRIMARY_NODE]:-${set_in[PRIMARY_IP]:-the environment}} sets the primary to" \
+        "${POSTGRES_PRIMARY_NODE:-$PRIMARY_IP}, but the current primary is ${seen[head]}. The next deployment can" \
         "move the primary"
-    echo "  What to do: To keep it where it is, ${seen[edit_to_keep]} there, and deploy."
+    echo "  What to do: To keep the current primary, ${seen[edit_to_keep]} there, then deploy."
     echo "  See docs/troubleshooting.md#the-deployment-differs-from-the-cluster"
 }
 
@@ -114,7 +116,7 @@ show_status() {
     wait "$printing" || status=$?
     ! wait "$surveying" || [ -z "$reader" ] || judge "$scratch/swarm"
     if { ! contains "$status" 0 1 5 && ask_swarm_for_members; } || [ -n "${swarm[explains]:-}" ]; then
-        doing "asking the agents"
+        doing "asking the agents for their status"
         status=0
         ask_agents hactl status >"$scratch/said" 2>"$scratch/unsaid" || status=$?
         if [ "$status" -eq 3 ]; then tell_tasks >>"$scratch/said"; else see_status || true; fi
@@ -136,7 +138,7 @@ logs() {
     local status=0 said
     doing "waiting for the log"
     if [ -n "${option[lost]}" ]; then
-        local_log "${*: -1}" || die "no container of ${*: -1} is on this node; try another one"
+        local_log "${*: -1}" || die "no container of ${*: -1} is on this node. Run this command on another node"
         return
     fi
     said=$(timeout 10 docker service logs "$@" 2>&1) || status=$?
@@ -145,7 +147,7 @@ logs() {
     if [[ $1 != --raw && $said != *@*" | "* ]] && local_log "${*: -1}"; then
         return 0
     elif [ "$status" -eq 124 ]; then
-        say "note: a node does not answer; the log of its task is missing here"
+        say "note: a node does not respond, so its log is missing from this output"
     elif [ -z "$said" ]; then
         say "note: Docker has no log yet; try again in a moment"
     fi
@@ -156,14 +158,16 @@ local_log() {
     local id
     id=$(docker ps -a -q -f "name=/$1\\." | sed -n 1p)
     [ -n "$id" ] || return 1
-    say "note: this is the log of this node alone" >&2
+    say "note: this output contains only the log of this node" >&2
     docker logs --tail 200 "$id" 2>&1
 }
 
 declare_address() {
     doing "waiting for $1 to be the primary"
-    as_operator declare "$1" --force --wait --timeout "$PRIMARY_SECONDS" || die "$1 is not the primary: $(me status)"
-    say "declared $1; write it into ${option[env_file]##*/} too, or a later deployment can revert it"
+    as_operator declare "$1" --force --wait --timeout "$PRIMARY_SECONDS" ||
+        die "$1 has not become the primary. To find the cause, run: $(me status)"
+    say "$1 is the primary. Set it as the primary in ${option[env_file]##*/} too, or a later deployment can move the" \
+        "primary back"
 }
 
 # A person's command, and not the job's: after the job had named another primary, the unchanged file would be
@@ -177,7 +181,7 @@ declare_primary() {
     elif [ -n "$(member_here)" ]; then
         declare_address "$1"
     else
-        die "no member runs on this node; on one that does, type: hactl switchover $1"
+        die "no database or witness is running on this node. On a node that runs one, run: hactl switchover $1"
     fi
 }
 
@@ -189,10 +193,11 @@ upgrade() {
     # A task that is replaced meanwhile would undo it.
     [ $# -eq 0 ] || contains --undo "$@" || wait_updated database running earlier
     id=$(member_here)
-    [ -n "$id" ] || die "no member runs on this node; on one that runs a database, type:" \
-        "docker exec -it \$(docker ps -qf name='/${STACK}_database\\.') $typed"
+    [ -n "$id" ] || die "no database or witness is running on this node. On a database node, run: docker exec -it" \
+        "\$(docker ps -qf name='/${STACK}_database\\.') $typed"
     if [ -t 0 ] && [ -t 1 ]; then terminal=(-it); doing ''; else doing "waiting for $typed"; fi
     docker exec "${terminal[@]}" "$id" hactl upgrade "$@" || exit
     ! contains --finish "$@" ||
-        say "next, set HAWSER_DATABASE_IMAGE to the image with the new version alone: $(me deploy)"
+        say "next, set HAWSER_DATABASE_IMAGE to an image that has only the new PostgreSQL version, then run:" \
+            "$(me deploy)"
 }

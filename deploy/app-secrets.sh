@@ -50,11 +50,11 @@ has_former_host() {
 renew_url() {
     local secret=${STACK}_url_$1
     if has_former_host "$1" && ! docker secret rm "$secret" >/dev/null 2>&1; then
-        warn "the secret $secret has the former host, and Docker changes no secret that is in use. Remove the" \
-            "application's service, repeat this command, and deploy the application again"
+        warn "the secret $secret still contains the old host name, because Docker cannot change a secret that is in" \
+            "use. Remove the application's service, run this command again, then deploy the application again"
     elif ! has_secret "$secret"; then
         app_password=$(trap end_session EXIT; print_secret "${STACK}_password_$1")
-        [ -n "$app_password" ] || die "the password of $1 cannot be read; repeat this command"
+        [ -n "$app_password" ] || die "the password of $1 could not be read. Run this command again"
         create_secret_of url "$@"
     fi
 }
@@ -86,8 +86,8 @@ replace_mounts() {
     done <<<"$2"
     [ ${#options[@]} -gt 0 ] || return 0
     docker service update --detach --no-resolve-image "${options[@]}" "$1" >/dev/null ||
-        die "Docker does not update $1; repeat this command"
-    say "$1 restarts${3:+ with the new password}"
+        die "Docker could not update the service $1. Run this command again"
+    say "the service $1 is restarting${3:+ with the new password}"
     [ "$1" != "${STACK}_pgpool" ] || wait_updated pgpool running
 }
 
@@ -98,19 +98,23 @@ renew_password() {
     old=$(secrets_of_app "$1")
     mounts=$(find_mounts "$old")
     has=$(has_role "$1")$(is_removed "$1")
-    if [ "$has" != 10 ] || has_former_host "$1"; then die "nothing was changed; first type: $(me app add "$1")"; fi
+    if [ "$has" != 10 ] || has_former_host "$1"; then
+        die "the application $1 is removed, incomplete or has an outdated URL, so nothing was changed. First run:" \
+            "$(me app add "$1")"
+    fi
     hactl_in_session roles </dev/null >"$scratch/roles" || true
     if grep -qE "^${1//./\\.}: .*(password_file|verifier)=" "$scratch/roles" ||
         grep -q "^${STACK}_database " <<<"$mounts"; then
-        die "the password of $1 is declared, or in ROLE_SECRETS (docs/guide/roles.md); nothing was changed"
+        die "the password of $1 is managed by hactl roles or ROLE_SECRETS, so nothing was changed. To change it" \
+            "there, see docs/guide/roles.md"
     fi
     for name in $(services_of_mounts "$mounts"); do
         has=$(docker service ps --format '{{.CurrentState}}' "$name")
         [[ $has != *Complete* || $has = *Running* || -n ${option[force]} ]] ||
-            die "the service $name has finished, and new secrets would run it again; nothing was changed." \
-                "Remove it, or add --force"
+            die "the service $name has already completed, and Swarm would run it again if its secrets changed." \
+                "Nothing was changed. Remove that service, or add --force"
     done
-    doing "renewing the password; after an interruption, repeat this command"
+    doing "changing the password (if this is interrupted, run the command again)"
     choose_password
     for name in url password; do
         copy[$name]=$(printf '%.55s_%.8s' "${STACK}_${name}_$1" "$(random_text)")
@@ -122,10 +126,12 @@ renew_password() {
     for name in $(services_of_mounts "$mounts"); do
         [ "$name" = "${STACK}_pgpool" ] || replace_mounts "$name" "$mounts" "${copy[url]}" "${copy[password]}"
     done
-    for name in $old; do remove secret "$name" || die "$name has the old password; repeat this command"; done
+    for name in $old; do remove secret "$name" ||
+        die "the secret $name, which has the old password, could not be removed. Run this command again"; done
     for name in url password; do create_secret_of "$name" "$@"; done
     docker secret rm "${copy[@]}" >/dev/null 2>&1 || true # those in use stay
-    say "$1 has a new password, and sessions that are open stay. For other clients: $(me app password "$1")"
+    say "$1 has a new password, and open connections are not closed. To print the password for other clients, run:" \
+        "$(me app password "$1")"
 }
 
 remove_app_secrets() {
@@ -135,10 +141,11 @@ remove_app_secrets() {
     replace_mounts "${STACK}_pgpool" "$mounts"
     mounts=$(find_mounts "$all")
     if grep -q "^${STACK}_database " <<<"$mounts"; then
-        warn "its secrets stay, because ROLE_SECRETS has one. Take that out, deploy, and repeat this command"
+        warn "the application's secrets were not removed, because ROLE_SECRETS lists one of them. Remove it from" \
+            "ROLE_SECRETS, deploy, then run this command again"
     elif [ -n "$mounts" ]; then
-        warn "its secrets open nothing now, but Docker keeps them for these services:" \
-            "$(services_of_mounts "$mounts"). Remove those, and repeat this command"
+        warn "the application's password no longer works, but Docker cannot remove its secrets while these services" \
+            "use them: $(services_of_mounts "$mounts"). Remove these services, then run this command again"
     else
         for name in $all; do remove secret "$name"; done
     fi

@@ -18,7 +18,7 @@ prove_backups() {
     local said job
     while see_status || true; [ -z "${seen[backups.drill.last_good]:-}" ]; do
         if [ -n "${seen[backups.job.kind]:-}" ]; then
-            doing "waiting for the first backup and its drill"
+            doing "waiting for the first backup and its test restore"
             meanwhile 1
             continue
         fi
@@ -28,17 +28,21 @@ prove_backups() {
         ! said=$(as_operator "${job[@]}" 2>&1) || continue
         see_status || true
         [ -n "${seen[backups.job.kind]:-}${seen[backups.drill.last_good]:-}" ] ||
-            die "the cluster serves, but no backup is proven: $said. Correct that, and repeat this command"
+            die "the first backup or its test restore failed: $said"$'\n'"The database is running, but you might not" \
+                "be able to restore it."$'\n'"Fix the cause, then run: $(me deploy --wait)"
     done
-    say "a backup was made, and restored in a drill"
+    doing "finishing the deployment"
+    say "a backup was created, and its test restore succeeded"
 }
 
 prove_notifications() {
     local said
-    doing "sending a test message"
+    doing "sending a test notification"
     said=$(as_operator notify test 2>&1) ||
-        die "the cluster serves, but the test message has not arrived: $said. Correct that, and repeat this command"
-    say "the test message was delivered"
+        die "the test notification could not be delivered: $said"$'\n'"The database is running, but Hawser might not" \
+            "be able to alert you."$'\n'"Fix the cause, then run: $(me deploy --wait)"
+    doing "finishing the deployment"
+    say "the test notification was delivered"
 }
 
 # $1: the number of voters.
@@ -46,7 +50,7 @@ prove_first_deployment() {
     local until=$((SECONDS + READY_SECONDS))
     # A standby cluster makes no backups, so its proofs wait for the first deployment after its promotion.
     [ "${seen[site.role]:-}" != standby ] || return 0
-    doing "waiting for the standbys' copies"
+    doing "waiting for the standbys to copy the data"
     until see_status || [[ $SECONDS -ge $until || $1 -lt 3 ]]; do
         meanwhile 1
     done
@@ -56,13 +60,15 @@ prove_first_deployment() {
     see_status || true
     doing ''
     cat <<END
-What is guaranteed now:
-  Failover:      ${seen[readiness.text]:-}
-  Commits:       ${seen[verdict.commits]:-}
-  Proven backup: ${seen[verdict.backup]:-}
-  Notifications: ${seen[verdict.told]:-}
+How your data is protected:
+  Failover:          ${seen[readiness.text]:-}
+  Commits:           ${seen[verdict.commits]:-}
+  Last test restore: ${seen[verdict.backup]:-}
+  Notifications:     ${seen[verdict.told]:-}
 END
     [ "${seen[declaration.sync]:-}" != on ] ||
-        echo "  While the standby is away, writes go on, and new commits are on the primary's disk alone."
-    say "next: $(me app add NAME)${HA_BACKUP:+, and then: $(me save FILE)}"
+        echo "  If the standby is down, writes continue, but new commits are stored only on the primary's disk."
+    say "next, create a database for your application: $(me app add NAME)"
+    [ -z "${HA_BACKUP:-}" ] || say "then save the secrets and settings, which the backups do not contain:" \
+        "$(me save FILE)"
 }

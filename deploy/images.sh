@@ -12,14 +12,14 @@ load_release() {
     doing "checking the release files"
     (cd -P "$here/.." && grep -E '  (hawser-.*\.tar\.gz|deploy/(hawser|starting-settings|.*\.sh))$' SHA256SUMS |
         sha256sum --check --quiet) >&2 ||
-        die "the release files are damaged, and nothing was changed; copy them again"
+        die "the release files do not match their checksums, so nothing was changed. Copy them to this machine again"
     for kind in database pgbouncer pgpool; do
         file=$here/../hawser-$kind.tar.gz
         [ -e "$file" ] || continue
         doing "loading ${file##*/}"
         # An image that was saved from a node has the tag of its content.
         { said=$(docker load --quiet <"$file") && docker tag "${said##* }" "${option[image_of_$kind]}"; } ||
-            die "Docker does not take ${file##*/}, and no task was stopped; copy the release files again"
+            die "Docker could not load ${file##*/}. No task was stopped. Copy the release files to this machine again"
         say "loaded ${option[image_of_$kind]}"
     done
 }
@@ -30,7 +30,7 @@ tag_image() { docker tag "$1" "$2" && docker tag "$1" "$3"; }
 push_image() {
     doing "pushing $1"
     { docker tag "$1" "$2" && docker push --quiet "$2"; } >/dev/null ||
-        die "the registry does not take the image $2. If it wants a login: docker login ${2%%/*}"
+        die "the image $2 could not be pushed. If the registry requires a login, run: docker login ${2%%/*}"
     [ -z "${3:-}" ] || remove image "$2"
 }
 
@@ -46,11 +46,13 @@ try_ssh() {
     said=$(over_ssh "$2" docker version 2>&1 >/dev/null </dev/null) || status=$?
     said=${said//$'\r'/} said=${said##*$'\n'}
     if [ "$status" -eq 255 ] || ! type ssh >/dev/null 2>&1; then
-        echo -n "SSH does not reach $1 ($said). Start its sshd, and type:" \
-            "ssh-copy-id ${option[ssh_user]:+${option[ssh_user]}@}$2; --ssh-user names another user. Or copy the" \
-            "files there yourself, the images for docker load, and give them the tags that they have here"
+        echo -n "the SSH connection to $1 failed ($said). Start sshd on that node, and run: ssh-copy-id" \
+            "${option[ssh_user]:+${option[ssh_user]}@}$2 (to log in as another user, add --ssh-user). Without SSH," \
+            "copy the files to that node yourself, load the images with docker load, and give them the same tags as" \
+            "on this machine"
     elif [ "$status" -ne 0 ]; then
-        echo -n "the user of SSH cannot use Docker on $1 ($said); add it to the group docker, or give --ssh-user root"
+        echo -n "the SSH user cannot use Docker on $1 ($said). Add that user to the group docker, or add --ssh-user" \
+            "root"
     fi
     return "$status"
 }
@@ -71,8 +73,8 @@ send_image() {
         { [ "$there" = "$(docker image inspect --format "$sum" "$3")" ] ||
             docker save "$3" | over_ssh "$2" docker load --quiet >/dev/null; } &&
             { [ "$3" = "$4" ] || over_ssh "$2" "docker tag ${3@Q} ${4@Q}" </dev/null; }
-    } || die "$1 did not take the image $3; correct that, and repeat this command"
-    say "$1 has $3"
+    } || die "the image $3 could not be copied to $1. Fix the cause, then run this command again"
+    say "$1 has the image $3"
 }
 
 # For the day on which this machine is lost. A hawser.env that differs there is kept under another name. The link
@@ -86,6 +88,6 @@ send_files() {
                 { [ -e deploy ] || [ -L deploy ] || ln -s $to deploy; }" &&
             over_ssh "$2" "cd $to && cat >env.new && if cmp -s env.new hawser.env; then rm env.new;
                 else mv --backup=numbered env.new hawser.env; fi" <"$facts/env"
-    } || die "$1 did not take the files; correct that, and repeat this command"
-    say "$1 has this directory and its hawser.env in ~/$to"
+    } || die "the deploy directory could not be copied to $1. Fix the cause, then run this command again"
+    say "copied the deploy directory and hawser.env to ~/$to on $1"
 }

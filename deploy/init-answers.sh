@@ -19,31 +19,31 @@ secret_for() {
 
 # Prints the file of the flag $1, which is named $2.
 read_answer_file() {
-    [[ -r $2 && ! -d $2 ]] || die "$1: that is no readable file"
+    [[ -r $2 && ! -d $2 ]] || die "$1: the file does not exist or is not readable"
     head -c 65536 <"$2" | tr -d '\0' | sed $'1s/^\xef\xbb\xbf//; s/\r*$//' | tr '\r' '\n'
 }
 
 ask_for_repository() {
     local places="sftp://USER@HOST/PATH, s3://BUCKET/PATH, a /DIRECTORY that all nodes share, or none"
     option[backup]=${option[backup]:-$(peek HA_BACKUP)}
-    ask_user backup "Where do backups go: $places?" "--backup $places"
+    ask_user backup "Where should backups be stored ($places)?" "--backup $places"
     option[backup]=${option[backup]%/}
-    [[ ${option[backup]} != *[[:space:]\"\'\#\$,]* ]] || die "--backup: allowed: no blank, comma, quote, # or \$"
+    [[ ${option[backup]} != *[[:space:]\"\'\#\$,]* ]] ||
+        die "--backup: the value must not contain a space, a comma, a quote, # or \$"
     case ${option[backup]} in
     '' | none | /*) ;;
     sftp://*) [[ ${option[backup]} =~ $SFTP_URL && ${BASH_REMATCH[1]} != *:* && ${BASH_REMATCH[2]} != -* ]] ||
-        die "--backup: allowed: sftp://USER@HOST/PATH or sftp://USER@HOST:PORT/PATH, without a password" ;;
+        die "--backup: use the form sftp://USER@HOST/PATH or sftp://USER@HOST:PORT/PATH, without a password" ;;
     s3://?*)
         option[s3_endpoint]=${option[s3_endpoint]:-$(peek PGBACKREST_REPO1_S3_ENDPOINT)}
         option[s3_region]=${option[s3_region]:-$(peek PGBACKREST_REPO1_S3_REGION)}
-        ask_user s3_endpoint "Its server, such as s3.eu-central-1.amazonaws.com?" "--s3-endpoint HOST"
-        ask_user s3_region "Its region, such as eu-central-1?" "--s3-region NAME"
+        ask_user s3_endpoint "Host name of the S3 server (such as s3.eu-central-1.amazonaws.com):" "--s3-endpoint HOST"
+        ask_user s3_region "Region of the bucket (such as eu-central-1):" "--s3-region NAME"
         [[ ${option[s3_endpoint]}${option[s3_region]} =~ ^[][A-Za-z0-9_.:/-]*$ ]] ||
-            die "--s3-endpoint, --s3-region: allowed: a host, and a name"
-        ask_user backup_key "A file with the key's ID in its first line, and its secret in the second?" \
-            "--backup-key FILE"
+            die "--s3-endpoint, --s3-region: invalid characters. Specify a host name and a region name"
+        ask_user backup_key "Path of a file with the access key ID in line 1 and the secret key in line 2: --backup-key FILE"
         ;;
-    *) die "--backup: allowed: $places" ;;
+    *) die "--backup: the value must be $places" ;;
     esac
 }
 
@@ -53,15 +53,16 @@ read_receivers() {
     none) ;;
     *://*) receivers=${option[notify]} ;;
     *)
-        receivers=$(read_answer_file "--notify: allowed: a URL, none, or a file of URLs" "${option[notify]}")
-        [[ $receivers = *://* ]] || die "--notify: that file has no URL"
+        receivers=$(read_answer_file "--notify takes a URL, none, or a file of URLs" "${option[notify]}")
+        [[ $receivers = *://* ]] || die "--notify: the file contains no URL"
         ;;
     esac
 }
 name_of_receivers() { [ -z "$receivers" ] || secret_for notify "$receivers"; }
 
 ask_for_receivers() {
-    ask_user notify "Who is told of problems: a URL of ntfy, a chat or mail (docs/guide/notifications.md), or none?" \
+    ask_user notify \
+        "Where should notifications be sent (an ntfy, chat or mail URL as in docs/guide/notifications.md, or none)?" \
         "--notify URL, a FILE of URLs, or none"
     [ -z "${option[notify]}" ] || read_receivers
 }
@@ -89,7 +90,7 @@ put_s3() {
     local key
     key=$(read_answer_file --backup-key "${option[backup_key]}" | awk NF)
     [[ $key =~ ^[[:blank:]]*([^[:space:]]+)[[:blank:]]*$'\n'[[:blank:]]*([^[:space:]]+)[[:blank:]]*$ ]] ||
-        die "--backup-key ${option[backup_key]}: allowed: two lines, with the key's ID and with its secret"
+        die "--backup-key ${option[backup_key]}: the file must have two lines: the access key ID, then the secret key"
     put_repository_secrets S3_KEY "${BASH_REMATCH[1]}" S3_KEY_SECRET "${BASH_REMATCH[2]}"
     put PGBACKREST_REPO1_S3_ENDPOINT "${option[s3_endpoint]#https://}"
     put PGBACKREST_REPO1_S3_REGION "${option[s3_region]}"
@@ -105,13 +106,14 @@ pin_host_key() {
         key=$(ssh-keyscan -T 10 -t "$kind" -p "$2" "$1" 2>/dev/null | awk '!/^#/ && !n++ {print $2, $3}') || true
         [ -z "$key" ] || break
     done
-    [ -n "$key" ] || die "--backup: no SSH server answers at $1, port $2; nothing was deployed"
+    [ -n "$key" ] || die "--backup: no SSH server responds at $1, port $2; nothing was deployed"
     [ "$2" = 22 ] || entry="[$1]:$2"
     ! ssh-keygen -F "$entry" 2>/dev/null | grep -F " ${key% *} " | grep -qvF "$key" ||
-        die "--backup: $1 shows another host key than your known_hosts has; nothing was deployed"
+        die "--backup: the host key of $1 differs from the one in your known_hosts file; nothing was deployed"
     put PGBACKREST_REPO1_SFTP_HOST_FINGERPRINT "$(base64 -d <<<"${key#* }" | sha256sum | cut -d ' ' -f 1)"
-    say "backups go only to the server with this host key: $(ssh-keygen -l -f - <<<"$key" | cut -d ' ' -f 2)" \
-        "(${kind^^}; ssh may show that of another kind)"
+    say "backups will be sent only to the server with this host key:" \
+        "$(ssh-keygen -l -f - <<<"$key" | cut -d ' ' -f 2) (${kind^^}; ssh may show the fingerprint of another key" \
+        "type)"
 }
 
 put_sftp() {
@@ -124,15 +126,16 @@ put_sftp() {
         [[ -e $made_key || -e $made_key.pub ]] || ssh-keygen -q -t ed25519 -N '' -C "hawser $STACK" -f "$made_key"
         # The comment tells the key of an interrupted init from a user's file, which must not be removed.
         [[ -f $made_key.pub && $(<"$made_key.pub") = *" hawser $STACK" ]] ||
-            die "$made_key or its .pub exists, and init has not made it; name your key with --backup-key, or move it"
-        say "$account@$host must admit this key: $(<"$made_key.pub")"
-        say "from another terminal, this installs it: ssh-copy-id -f -s -i $made_key -p $port $account@$host"
+            die "$made_key or its .pub file already exists, and was not created by init. To use that key, specify it" \
+                "with --backup-key. Otherwise, move it to another directory"
+        say "this public key must be authorized for $account@$host: $(<"$made_key.pub")"
+        say "to install the key, run this in another terminal: ssh-copy-id -f -s -i $made_key -p $port $account@$host"
         doing ''
-        ! [[ -t 0 && -t 2 ]] || read -r -p "Press Enter when it is installed. " _
+        ! [[ -t 0 && -t 2 ]] || read -r -p "Press Enter when the key is installed. " _
     fi
     key=$(read_answer_file --backup-key "${option[backup_key]}")
     (umask 077 && echo "$key" >"$scratch/key" && ssh-keygen -y -P '' -f "$scratch/key") >/dev/null 2>&1 ||
-        die "--backup-key ${option[backup_key]}: allowed: a private key of SSH without a passphrase"
+        die "--backup-key ${option[backup_key]}: the file must be an SSH private key without a passphrase"
     put_repository_secrets SFTP_PRIVATE_KEY_FILE "$key"$'\n'
 }
 
@@ -159,11 +162,13 @@ create_wanted_secrets() {
 try_receivers() {
     local name proxies=()
     [ -n "$receivers" ] || return 0
-    doing "sending a test message"
+    doing "sending a test notification"
     for name in "${!extra[@]}"; do [[ ${name,,} != *_proxy ]] || proxies+=("$name=${extra[$name]}"); done
     { printf '%s\0' "STACK=$STACK" "${proxies[@]}" ''; echo "$receivers"; } |
         docker run --rm -i --log-driver none --entrypoint "$HADEPLOY" "$reader" receivers ||
-        die "--notify: a receiver does not work, and nothing was deployed. Correct that, and repeat this command"
+        die "--notify: a notification channel does not work, so nothing was deployed. Fix the cause, then run this" \
+            "command again"
+    doing "preparing the installation"
 }
 
 # The options of `docker service create` with which a task reaches the repository $1 as the servers do.
@@ -188,12 +193,13 @@ try_repository() {
     find_repository_options "$HA_BACKUP"
     read -r -a nodes <<<"$DATABASE_NODES"
     for node in "${nodes[@]}"; do
-        doing "trying the repository from $node"
+        doing "testing the backup repository from $node"
         n=$((n + 1)) left=$token-$n
         [ "$n" -lt ${#nodes[@]} ] || left=-
         said=$(try_in_task "repository_$n" --constraint "node.hostname==$node" "${options[@]}" --entrypoint sh \
             "$HAWSER_DATABASE_IMAGE" -c "$WITH_SECRETS" sh /usr/lib/hawser/habackup --repository "$HA_BACKUP" \
-            try "$found" "$left") || fault "--backup $HA_BACKUP, from $node: ${said:-no task ran there}"
+            try "$found" "$left") ||
+                fault "--backup $HA_BACKUP, from $node: ${said:-the test task did not run on that node}"
         [ "$n_faults" -eq 0 ] || refuse_repository
         found=$left
     done
@@ -203,6 +209,7 @@ try_repository() {
 refuse_repository() {
     local name
     for name in "${!wanted_secrets[@]}"; do docker secret rm "$name" >/dev/null 2>&1 || true; done
-    [[ $HA_BACKUP != /* ]] || warn "the directory must be on a disk that all nodes share, and belong to the user 999"
-    die "the repository does not work, and nothing was deployed. Correct that, and repeat this command"
+    [[ $HA_BACKUP != /* ]] || warn "the backup directory must be on storage that all nodes share, and must be owned" \
+        "by user ID 999"
+    die "the backup repository does not work, so nothing was deployed. Fix the cause, then run this command again"
 }

@@ -12,17 +12,17 @@ asking=() # the processes that answer questions
 # The limit is that of hadeploy. A dump that was named by mistake is not copied first.
 copy_within_limit() {
     head -c $((2 ** 20 + 1)) <"$1" >"$2"
-    [ "$(wc -c <"$2")" -le $((2 ** 20)) ] || die "$1: too big; allowed: 1 MB"
+    [ "$(wc -c <"$2")" -le $((2 ** 20)) ] || die "$1: the file is too large (the limit is 1 MB)"
 }
 
 # Once, because each may be a pipe. $1 stands in for hawser.env.
 read_files() {
     local file=${1:-${option[env_file]}} env_py=${option[env_py]:-/dev/null}
     doing "reading ${option[env_file]##*/}"
-    [ -r "$file" ] || die "--env $file: not readable"
-    [ -r "$env_py" ] || die "--env-py $env_py: not readable"
-    [ ! -d "$file" ] || die "--env $file: a directory; allowed: a file such as hawser.env"
-    [ ! -d "$env_py" ] || die "--env-py $env_py: a directory; allowed: a file such as env.py"
+    [ -r "$file" ] || die "--env $file: the file does not exist or is not readable"
+    [ -r "$env_py" ] || die "--env-py $env_py: the file does not exist or is not readable"
+    [ ! -d "$file" ] || die "--env $file: this is a directory. Specify a file such as hawser.env"
+    [ ! -d "$env_py" ] || die "--env-py $env_py: this is a directory. Specify a file such as env.py"
     copy_within_limit "$file" "$facts/env"
     copy_within_limit "$env_py" "$facts/env.py"
     ln -sf "$here"/{{stack,declare,witness,pgbouncer,haproxy,own-pki}.yml,haproxy.cfg,starting-settings} "$facts"
@@ -74,9 +74,9 @@ need_reader() {
     fi
     ! find_reader "$image" || return 0
     [ -z "$error" ] || warn "docker pull $image failed: $error"
-    die "HAWSER_DATABASE_IMAGE=$image: no such image, or one of another release, and this manager has no other" \
-        "one to read ${option[env_file]} with. docs/install/swarm.md, step 2, builds it. Or use the deploy" \
-        "directory of that image's release"
+    die "HAWSER_DATABASE_IMAGE=$image: this image is missing or belongs to another release. This script needs a" \
+        "database image of its own release to read ${option[env_file]}. Load or build one (docs/install/swarm.md), or" \
+        "use the deploy directory of that image's release"
 }
 
 # Runs $2... with the file $1 as input, in the twin if there is one: a new container takes many times as long. The
@@ -123,7 +123,7 @@ consult() {
     local record records text words=() keys=()
     write_input "${@:2}" >"$scratch/input"
     in_reader "$scratch/input" "$HADEPLOY" "$1" >"$scratch/records" 2>"$scratch/complaint" ||
-        die "$HADEPLOY of the image $reader fails: $(<"$scratch/complaint")"
+        die "$HADEPLOY in the image $reader failed: $(<"$scratch/complaint")"
     mapfile -d '' records <"$scratch/records"
     for record in "${records[@]}"; do
         text=${record#* }
@@ -198,7 +198,8 @@ look() {
     if find_reader "$(named_image)"; then
         decide look
     else
-        say "note: no image here has this release's $HADEPLOY, so ${option[env_file]} is not checked" >&2
+        say "note: this machine has no database image of this release (with $HADEPLOY), so ${option[env_file]} is not" \
+            "checked" >&2
         for name in {PRIMARY,REPLICAS}_IP {WITNESS,READER}_IPS HA_HTTP_{PORT,TLS,CLIENT_CERT}; do
             export "$name=$(peek "$name")"
         done
@@ -207,7 +208,7 @@ look() {
     id=$(member_here) || true
     [ -z "$id" ] || find_running_members container "$id"
     [ -n "$reader" ] || twin=$id # its hactl serves in release files that are not loaded yet
-    doing "asking the agents"
+    doing "asking the agents for their status"
 }
 
 # $1: container or service; $2: which one. The lists are its variables, or its labels.
@@ -219,5 +220,5 @@ find_running_members() {
 }
 
 add_swarm() {
-    ask_swarm "$@" || { warn "${option[lost]}; going on without the Swarm"; return 1; }
+    ask_swarm "$@" || { warn "${option[lost]}; continuing without information from Swarm"; return 1; }
 }

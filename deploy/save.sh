@@ -48,9 +48,11 @@ tell_age_of_saved() {
     sum=$(timeout 5 docker config ls --filter "label=hawser.saved.of=$STACK" --format '{{.Label "hawser.saved"}}') ||
         return 0
     if [ -z "$sum" ]; then
-        warn "no saved file is on record, and the backups have no secret or setting. Write one: $(me save FILE)"
+        warn "the cluster's secrets and settings have not been saved. The backups do not contain them, and you need" \
+            "them if all machines are lost. To save them, run: $(me save FILE)"
     elif [ "$sum" != "$(sum_of_saved "${seen[cluster_id]}" "$scratch/settings")" ]; then
-        warn "the saved file is out of date, because the cluster, a secret or a setting has changed: $(me save FILE)"
+        warn "your saved file of secrets and settings is out of date, because the cluster, a secret or a setting has" \
+            "changed. To write a new one, run: $(me save FILE)"
     fi
 }
 
@@ -71,18 +73,21 @@ write_saved_file() {
     save_secrets "$all" "$4"
     need_session
     hactl_in_session settings show </dev/null >"$all/settings" ||
-        die "the agents do not show their settings: $(me status)"
+        die "the cluster's settings could not be read, so no file was written. To find the cause, run: $(me status)"
     (cd "$all" && find . -type f) >"$scratch/contents"
     mv "$scratch/contents" "$all"
     tar -c -z -C "$all" ./{contents,format,cluster,members,hawser.env,files,secrets,labels,settings} \
         >"$scratch/saved.tar.gz"
     { cp "$scratch/saved.tar.gz" "$1.part" && sync "$1.part" && mv "$1.part" "$1"; } || die "$1 cannot be written"
-    ! grep -qF "$MASK" "$all/settings" || warn "the agents show no secret of a declared setting, so a restore asks" \
-        "for these; keep them yourself:"$'\n'"$(grep -F "$MASK" "$all/settings")"
-    [ -z "${HA_TLS_DIR:-}" ] || warn "the certificates in $HA_TLS_DIR of each node are not in the file"
+    ! grep -qF "$MASK" "$all/settings" ||
+        warn "these settings contain secrets that cannot be saved. Keep a copy yourself, because a restore asks for" \
+            "them:"$'\n'"$(grep -F "$MASK" "$all/settings")"
+    [ -z "${HA_TLS_DIR:-}" ] || warn "the certificates in $HA_TLS_DIR on each node are not included in the saved" \
+        "file. Keep a copy yourself"
     docker config rm "${STACK}_saved" >/dev/null 2>&1 || true
     create_record saved "$(sum_of_saved "$2" "$all/settings")"
-    say "wrote $1, which has every password. Keep it outside these machines, and save again after a change"
+    say "wrote $1. It contains all passwords, so keep it in a safe place outside these machines. Save again after you" \
+        "change a secret or a setting"
 }
 
 # ---- a restore from that file ----
@@ -95,7 +100,9 @@ unpack() {
         [[ -z $found && -f $packed ]] || break
         mkdir -m 700 "$layer"
         if [ "$(head -c 2 "$packed" | tr -d '\0')" = PK ]; then
-            unzip -q -d "$layer" "$packed" </dev/null || die "--from $1: a ZIP file, which unzip does not unpack here"
+            unzip -q -d "$layer" "$packed" </dev/null ||
+                die "--from $1: this ZIP file could not be unpacked. Check that unzip is installed, or unpack the" \
+                    "file yourself"
         elif gzip -t <"$packed" 2>/dev/null; then
             gzip -d <"$packed" >"$layer/inner"
         else
@@ -105,12 +112,14 @@ unpack() {
         packed=$(find "$layer" -type f ! -name '.*' -print -quit)
     done
     [[ -s $found && -s ${found%/*}/cluster && -s ${found%/*}/hawser.env ]] ||
-        die "--from $1: damaged, or no file of '$(me save FILE)'; allowed: such a file, or a repository"
+        die "--from $1: the file is damaged, or was not written by '$(me save FILE)'. Specify such a file, or a" \
+            "backup repository"
     saved=${found%/*}
-    [ "$(<"$saved/format")" = "$SAVED_FORMAT" ] || die "--from $1: a newer deploy/hawser has written it; use that one"
+    [ "$(<"$saved/format")" = "$SAVED_FORMAT" ] ||
+        die "--from $1: the file was written by a newer release. Use the deploy/hawser of that release"
     # Without its gzip layer, a file that is cut short may look whole.
     [ ! -e "$saved/contents" ] || (cd "$saved" && xargs -d '\n' ls -d <contents >/dev/null) ||
-        die "--from $1: damaged, because those parts are missing"
+        die "--from $1: the file is damaged: the parts listed above are missing"
 }
 
 # What exists may have been corrected for this restore, and stays.
@@ -120,7 +129,7 @@ restore_secrets() {
         options=()
         while IFS= read -r label; do [ -z "$label" ] || options+=(--label "$label"); done <"$saved/labels/${path##*/}"
         if has_secret "${path##*/}"; then
-            say "note: the secret ${path##*/} exists, and stays as it is"
+            say "note: the secret ${path##*/} already exists, and is kept unchanged"
         elif grep -q '^hawser\.host=' "$saved/labels/${path##*/}"; then # it was saved as one node sees it
             create_url_secret "$(sed -n 's/^hawser\.url\.of=//p' "$saved/labels/${path##*/}")" <"$path"
         else
@@ -159,8 +168,8 @@ with_new_addresses() {
 
 refuse_masked_settings() {
     [ -z "$saved_settings" ] || ! grep -qF "$MASK" "$saved_settings" ||
-        die "$saved_settings has $MASK in the place of secrets, and nothing was deployed. Write them there, or" \
-            "remove those entries, and repeat this command"
+        die "$saved_settings contains $MASK instead of some secret values, so nothing was deployed. Enter the real" \
+            "values in that file or remove those entries, then run this command again"
 }
 
 # Sets the options `from` and `saved_cluster`, and `saved_settings`.
@@ -169,11 +178,13 @@ prepare_restore_from_file() {
     option[trusts_new_hosts]=1
     unpack "$from"
     read_files "$saved/hawser.env"
-    [ -n "$(peek HA_BACKUP)" ] || die "--from $from: that cluster had no HA_BACKUP, so its data are in no repository"
+    [ -n "$(peek HA_BACKUP)" ] || die "--from $from: the saved cluster had no backups (HA_BACKUP was not set), so" \
+        "there is no data to restore"
     option[from]=$(peek HA_BACKUP) option[saved_cluster]=$(<"$saved/cluster")
     need_manager
     [ -d "$folder" ] || mkdir -m 700 "$folder"
-    if has_own_file; then say "${option[env_file]} exists, and stays as it is"; else restore_file "$folder"; fi
+    if has_own_file; then say "${option[env_file]} already exists, and is kept" \
+        "unchanged"; else restore_file "$folder"; fi
     read_files
     saved_settings=$folder/settings-${option[cluster]:-${option[saved_cluster]}}
     saved_settings+=-$(sha256sum <"$saved/settings" | cut -c 1-8)
@@ -190,11 +201,11 @@ apply_saved_settings() {
     [[ -n $saved_settings && -n $1$(database_here) ]] || return 0
     need_session
     if hactl_in_session settings apply - --force <"$saved_settings" >"$scratch/applied" 2>&1; then
-        say "the declared settings, access rules and roles are in force"
+        say "applied the saved settings, access rules and roles"
         saved_settings=''
     elif [ -n "$1" ]; then
         cat "$scratch/applied" >&2
-        die "the data are restored, but NOT the declared settings and access rules. Correct $saved_settings, and give" \
-            "it to: hactl settings apply -"
+        die "the data was restored, but the saved settings and access rules were NOT applied. Correct" \
+            "$saved_settings, then pass it as standard input to: hactl settings apply -"
     fi
 }

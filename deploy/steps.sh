@@ -15,7 +15,7 @@ confirm() {
     local answer until=$((SECONDS + ANSWER_SECONDS))
     [[ -t 0 && -t 2 ]] || return 0
     doing ''
-    printf 'Really %s? Without an answer this goes on in %s s. [y/N] ' "$1" "$ANSWER_SECONDS" >&2
+    printf 'Really %s? Without an answer, the deployment continues in %s s. [y/N] ' "$1" "$ANSWER_SECONDS" >&2
     # SIGTTIN would stop a job in the background.
     if answer=$(trap '' TTIN; read -r -t "$ANSWER_SECONDS" 2>/dev/null && echo "$REPLY"); then
         [[ $answer = [yY]* ]] || die "aborted; nothing was changed"
@@ -23,12 +23,13 @@ confirm() {
     fi
     [ "$SECONDS" -ge "$until" ] || sleep $((until - SECONDS)) # after Ctrl-D there is time for Ctrl-C
     echo >&2
-    say "nobody answered; with --force it does not ask" >&2
+    say "no answer was given, so the deployment continues. To skip this question, add --force" >&2
 }
 
 record_weakening() {
-    doing "recording the event"
-    as_operator events --weakened "$1" --timeout 10 >/dev/null 2>&1 || warn "the agents have recorded no event of that"
+    doing "recording this change in the cluster's event log"
+    as_operator events --weakened "$1" --timeout 10 >/dev/null 2>&1 ||
+        warn "this change could not be recorded in the cluster's event log"
 }
 
 # ---- secrets and configs ----
@@ -92,7 +93,7 @@ show_stack() { print_stack "$1" >&3; }
 
 # Docker has four lines to say of each image that was loaded instead of pulled.
 hand_to_swarm() {
-    doing "handing the stack to Swarm"
+    doing "sending the stack to Swarm"
     forget_tasks
     with_stack "$2" deploy --resolve-image "$1" ${REGISTRY_LOGIN:+"$REGISTRY_LOGIN"} "$STACK" 2>&1 >&5 |
         sed '\,^image [^/]* could not be accessed on a registry,,/^$/d; /^Since --detach=false/,+1d' >&2
@@ -154,7 +155,8 @@ fetch_ca() {
     until=$((SECONDS + CA_SECONDS))
     until ask_for_ca; do
         [ "$SECONDS" -lt "$until" ] ||
-            die "no agent tells its CA certificate, and HAProxy was not deployed: $(me status)"
+            die "HAProxy was not deployed, because no agent returned its CA certificate. To find the cause, run:" \
+                "$(me status)"
         meanwhile 1
     done
 }
@@ -188,13 +190,14 @@ make_network() {
         [[ -n ${seen[overlap]} && ${#busy[@]} -lt $NETWORK_TRIES ]] || break
         [ ${#busy[@]} -gt 0 ] ||
             warn "Swarm's address pool overlaps with the machines' addresses at ${seen[overlap]}." \
-                "This stack gets another subnet; for other stacks, only a new Swarm with --default-addr-pool cures that"
+                "This stack gets another subnet; other stacks can have the same problem until you create a new Swarm" \
+                "with --default-addr-pool"
         remove network "$1"
         busy+=("${STACK}_check_$$_${#busy[@]}")
         create_network --subnet "${seen[overlap]}" "${busy[-1]}" >/dev/null || no_answer
     done
     [ ${#busy[@]} -eq 0 ] || docker network rm "${busy[@]}" >/dev/null
     [[ -n $lack || -z ${seen[overlap]} ]] || lack="only subnets that overlap with the machines' addresses"
-    [ -z "$lack" ] || die "Swarm has $lack; allowed: a" \
-        "new Swarm with docker swarm init --default-addr-pool 172.30.0.0/16, or another pool that you do not use"
+    [ -z "$lack" ] || die "the stack's network cannot be created, because Swarm has $lack. Create a new Swarm with an" \
+        "address pool that you do not use, for example: docker swarm init --default-addr-pool 172.30.0.0/16"
 }

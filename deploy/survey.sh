@@ -17,9 +17,9 @@ ask_swarm() {
         ((status == 124)) || sleep 1
         limit=$((SECONDS + 15 < until ? 4 : 15))
     done
-    option[lost]='' said=${said:-Docker does not answer}
+    option[lost]='' said=${said:-Docker does not respond}
     [ "$status" -ne 0 ] || return 0
-    option[lost]="this engine is no manager of a Swarm, or the Swarm has no leader now: ${said//$'\n'/ }"
+    option[lost]="this machine is not a Swarm manager, or the Swarm has no leader: ${said//$'\n'/ }"
     return 1
 }
 need_manager() { [ -z "${option[lost]}" ] || die "${option[lost]}"; }

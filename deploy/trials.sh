@@ -34,7 +34,8 @@ check_new_secret() {
     local from=${option[from]}
     [[ -f $from && -r $from ]] || die "--from $from: not a readable file"
     docker run --rm -i --network none -e "$2_FILE=/dev/stdin" "$1" /usr/sbin/haagent --secret "${option[name]}" \
-        <"$from" >/dev/null || die "--from $from: the agents would refuse it; nothing was changed"
+        <"$from" >/dev/null || die "--from $from: the agents would not accept this value as a secret, so nothing was" \
+            "changed"
 }
 
 # A service whose tasks run once. The arguments are those of `docker service create`.
@@ -78,7 +79,7 @@ log_of_trial() {
         sleep 0.3
     done
     case $said in
-    '' | 'error from daemon'*) echo "haagent --check refuses it, and Docker does not deliver that task's log: $said" ;;
+    '' | 'error from daemon'*) echo "the check failed, and Docker could not return the log with the reason: $said" ;;
     *) echo "$said" ;;
     esac
 }
@@ -109,7 +110,8 @@ on_this_node() { echo "--constraint=node.id==$(docker info --format '{{.Swarm.No
 await_container() {
     local until=$((SECONDS + TRIAL_SECONDS))
     until docker ps -a -q -f "label=com.docker.swarm.service.id=$1" -f status=running -f status=exited | grep .; do
-        [ "$SECONDS" -lt "$until" ] || die "Swarm starts no task on this node; try another manager"
+        [ "$SECONDS" -lt "$until" ] ||
+            die "Swarm did not start a temporary task on this node in time. Run this command on another manager"
         sleep 0.3
     done
 }
@@ -130,7 +132,7 @@ in_task() (
 begin_session() {
     local id seconds=900 # for a service that nobody removes
     [ -z "${option[action]}" ] || seconds=infinity # `app` takes as long as the data need
-    doing "starting a task on this node"
+    doing "starting a temporary task on this node"
     end_session
     session_service=${STACK}_check_$$_session
     id=$(create_task --name "$session_service" --read-only --mount type=tmpfs,target=/tmp "$(on_this_node)" \

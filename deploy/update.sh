@@ -32,8 +32,8 @@ rename_image() {
     cp --backup=numbered --preserve=mode "${option[env_file]}" "${option[env_file]}.before"
     sed -i --follow-symlinks -E "s,($1\s*=\s*[\"']?)$2,\1$3,g" "${option[env_file]}"
     read_files
-    [ "$(peek "$1")" = "$3" ] || die "$1=$2 is of another release; allowed here: $3"
-    say "$1 in ${option[env_file]} is $3 now"
+    [ "$(peek "$1")" = "$3" ] || die "$1=$2 is an image of another release. Set $1=$3, then run this command again"
+    say "changed $1 to $3 in ${option[env_file]}"
 }
 
 update() {
@@ -44,8 +44,8 @@ update() {
         read_files /dev/null
         decide recover_file
     elif is_example; then
-        die "${option[env_file]} has lines of yours beside the example's members; allowed: your whole file, or" \
-            "the example as it is shipped"
+        die "${option[env_file]} contains your own settings, but still has the example addresses. Replace it with" \
+            "your complete hawser.env, or with the unchanged example file, then run this command again"
     fi
     read_files
     decide push

@@ -58,9 +58,9 @@ meanwhile() {
 
 # Why the update of the service $1 has failed: Swarm's words, and the last ones of the task.
 fail_update() {
-    [ -z "${swarm[failure.$1]:-}" ] || say "Swarm says of $1 ${swarm[failure.$1]}"
+    [ -z "${swarm[failure.$1]:-}" ] || say "Swarm reports an error for $1 ${swarm[failure.$1]}"
     [ -z "${swarm[log.$1]:-}" ] || timeout 10 docker service logs --raw --tail 5 "${swarm[log.$1]}" || true
-    die "$2; correct that, and deploy again"
+    die "$2. Fix the cause, then deploy again"
 } >&2
 
 # Ends the program when something has been unable to start for long enough.
@@ -68,7 +68,7 @@ end_if_blocked() {
     if [ -z "${swarm[blocked]:-}" ]; then blocked_since=''; else blocked_since=${blocked_since:-$SECONDS}; fi
     ((SECONDS - ${blocked_since:-$SECONDS} >= BLOCKED_SECONDS)) || return 0
     echo "${swarm[warning]}" >&2
-    die "the stack is deployed, but not all of it runs"
+    die "the stack is deployed, but some of its tasks cannot start (see the warnings above)"
 }
 
 is_updated() {
@@ -77,7 +77,7 @@ is_updated() {
     [ "${swarm[update.$1]}" != paused ] ||
         fail_update "$1" "Swarm has paused the update of $1, because a task did not start"
     [[ -z ${swarm[has_gone_back.$1]:-} || -n ${3:-} ]] ||
-        fail_update "$1" "a task of $1 did not start, so Swarm has gone back to what ran"
+        fail_update "$1" "a task of $1 did not start, so Swarm has rolled the service back to its previous version"
     contains "${swarm[update.$1]}" running "$2"
 }
 
@@ -87,11 +87,12 @@ wait_updated() {
     local name=${STACK}_$1 until=$((SECONDS + UPDATE_SECONDS)) blocked_since=''
     ! is_updated "$name" "${@:2}" || return 0
     say "waiting until all tasks of $name are replaced"
-    doing "Swarm updates $name"
+    doing "Swarm is updating $name"
     until is_updated "$name" "${@:2}"; do
         if [ "$SECONDS" -ge "$until" ]; then
             quote_survey_errors
-            die "the update of $name has not ended: docker service ps $name; repeat this command to go on waiting"
+            die "the update of $name has not finished in time. To continue waiting, run this command again. To see" \
+                "the tasks, run: docker service ps $name"
         fi
         # Swarm waits without end for a task that is pending.
         if [ -n "${swarm[pending]:-}" ]; then end_if_blocked; else blocked_since=''; fi
@@ -105,12 +106,12 @@ wait_gone_back() { (wait_updated "$1" replaced earlier) || true; }
 # A lost machine is only a note: the deployment may be the answer to its loss.
 wait_for_tasks() {
     local until=$((SECONDS + PRIMARY_SECONDS)) blocked_since=''
-    doing "waiting for the tasks"
+    doing "waiting for the stack's tasks to start"
     until see_tasks && [ -z "${swarm[blocked]:-}${swarm[coming]:-}" ]; do
         end_if_blocked
         if [ "$SECONDS" -ge "$until" ]; then
             quote_survey_errors
-            die "not all tasks run: ${swarm[coming]:-Swarm does not answer}"
+            die "some tasks have not started in time: ${swarm[coming]:-Swarm does not respond}"
         fi
         meanwhile 2
     done
@@ -125,7 +126,8 @@ wait_for_gateways() {
         until [[ $(docker service ls --filter "name=${STACK}_$name" --format '{{.Replicas}}') =~ ^([0-9]+)/([0-9]+) &&
             ${BASH_REMATCH[1]} -gt 0 && ${BASH_REMATCH[1]} = "${BASH_REMATCH[2]}" ]]; do
             if [ "$SECONDS" -ge "$until" ]; then
-                say "note: not all gateways run yet: docker service ps --no-trunc ${STACK}_$name"
+                say "note: some gateways are not running yet. To see why, run: docker service ps --no-trunc" \
+                    "${STACK}_$name"
                 return
             fi
             meanwhile 0.5
@@ -143,7 +145,8 @@ wait_declared() {
         [ "${swarm[job]:-}" = failed ] || tried_at=$SECONDS
         ((SECONDS < until && SECONDS - tried_at < OBSTACLE_SECONDS)) || {
             logs --raw --tail 5 "${STACK}_declare"
-            die "the cluster has not taken the members or the labels: $(me status)"
+            die "the job ${STACK}_declare could not apply the member list or the node labels to the cluster. To find" \
+                "the cause, run: $(me status)"
         }
         meanwhile 1
     done
@@ -159,27 +162,29 @@ wait_for_replay() {
         [ "$position" = "${seen[replay]}" ] || position=${seen[replay]} moved_at=$SECONDS
         [[ -n $least && ${seen[backlog]} -ge $least ]] || least=${seen[backlog]} shrunk_at=$SECONDS
         if ((SECONDS - shrunk_at >= PRIMARY_SECONDS || SECONDS - moved_at >= OBSTACLE_SECONDS)); then
-            warn "$standby does not catch up with its replay, so commits may wait when the primary restarts"
+            warn "the standby $standby is behind in replaying WAL and is not catching up, so commits may wait when" \
+                "the primary restarts"
             return
         fi
-        doing "waiting for the replay of $standby, which is at $position"
+        doing "waiting for the standby $standby to replay its WAL (current position: $position)"
         meanwhile 1
     done
 }
 
 wait_for_members() {
     local until=$((SECONDS + 600)) said=''
-    doing "waiting for the members"
+    doing "waiting for the cluster to apply the new member list"
     until see_status || true; [ -n "${seen[cluster_id]:-}" ] && [ -z "${seen[changing]:-}" ]; do
         [ "$SECONDS" -lt "$until" ] ||
-            die "the members are not yet as listed; the change goes on: $(me status)"
+            die "the cluster has not finished applying the new member list, and continues in the background. To see" \
+                "the progress, run: $(me status)"
         if [ "$said" != "${seen[changing]:-$said}" ]; then
             said=${seen[changing]} until=$((SECONDS + 600)) # a large copy takes as long as it needs
             say "waiting for$said"
         fi
         meanwhile 1
     done
-    say "the members are as listed"
+    say "the cluster has applied the new member list"
 }
 
 # Until `hactl status` exits with 0, or with $1 as before.
@@ -188,18 +193,19 @@ wait_settled() {
     doing "waiting for the cluster to recover"
     until ask_agents hactl status >/dev/null 2>&1 || [ $? -eq "$1" ]; do
         [ "$SECONDS" -lt "$until" ] ||
-            die "the cluster has not recovered from this step: $(me status); then repeat this command"
+            die "the cluster has not recovered from this step in time. Fix the cause, then run this command again. To" \
+                "find the cause, run: $(me status)"
         meanwhile 1
     done
 }
 
 # $1: whether the job runs; $2: why.
 give_up_primary() {
-    local cure="The status above says what to do"
+    local cure="See the status above for what to do"
     ask_agents hactl status || [ $? -ne 3 ] || tell_tasks
     [ -z "$1" ] || is_declared || logs --raw --tail 2 "${STACK}_declare"
     [[ ${seen[head]:-$PRIMARY_IP} = "$PRIMARY_IP" ]] ||
-        cure="The primary is ${seen[head]}; to keep it there, ${seen[edit_to_keep]}, and deploy again"
+        cure="The primary is ${seen[head]}; to keep it as the primary, ${seen[edit_to_keep]}, then deploy again"
     die "the stack is deployed, but $PRIMARY_IP is not the primary: $2. $cure"
 } >&2
 
@@ -216,10 +222,10 @@ wait_for_primary() {
     while see_status || true; learn_cluster
         [ "${seen[head]} ${seen[declaration.primary]}" != "$PRIMARY_IP $PRIMARY_IP" ]; do
         [[ $1 != any || -z ${seen[head]} ]] || return 0
-        [[ -z ${seen[notice.command]} || -n ${seen[head]} ]] || give_up_primary "$2" "the members have other addresses"
+        [[ -z ${seen[notice.command]} || -n ${seen[head]} ]] || give_up_primary "$2" "the members' addresses have changed"
         [[ -n ${option[wait]} || -z ${seen[may_take_hours]} ]] || return 0
-        why=${seen[obstacle]:-${seen[why]:-no agent tells why}}
-        [ -n "${seen[cluster_id]}" ] || why=${seen[obstacle]:-no cluster answers yet}
+        why=${seen[obstacle]:-${seen[why]:-no agent reports a reason}}
+        [ -n "${seen[cluster_id]}" ] || why=${seen[obstacle]:-the cluster does not respond yet}
         doing "waiting for $who to be the primary: $why"
         [[ -n ${seen[obstacle]:-} && -z $3 ]] && is_swarm_done "$2" || since=$SECONDS
         # A holder that fails again and again repeats its positions.
@@ -244,9 +250,9 @@ tell_cluster() {
     say "primary ${seen[head]:-$PRIMARY_IP}, replicas" \
         "${seen[replicas]:-none}${seen[readers]:+, readers ${seen[readers]}}, failover ${seen[declaration.failover]}"
     if [ -z "${seen[head]}" ]; then
-        say "it does not serve yet: $(me status)"
+        say "the cluster does not accept connections yet. To see the progress, run: $(me status)"
     elif [ "${seen[site.role]}" = standby ]; then
-        say "a standby cluster takes no writes"
+        say "this is a standby cluster, so it does not accept writes"
     else
         say "the primary accepts writes"
     fi

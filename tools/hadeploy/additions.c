@@ -113,7 +113,8 @@ refuse_script(const struct owners_file *f, const char *file, const char *why)
 static void
 add_scripts(struct deployment *d, const struct owners_file *f)
 {
-    static const char ALLOWED[] = "allowed: readable files, named with letters, digits and _.+-";
+    static const char ALLOWED[] =
+        "the file must be readable, and its name may contain only letters, digits and _.+-";
     const struct outcome unreadable = ask_for_copy(f);
     const char *folder = format("%s/", f->copy);
 
@@ -137,8 +138,8 @@ add_scripts(struct deployment *d, const struct owners_file *f)
         } else if (p->size >= SCRIPT_BYTES_MAX) {
             refuse_script(f,
                           file,
-                          "too large for a Docker config; allowed: less than 500 kB. Compress it, "
-                          "or copy it into an image");
+                          "too large for a Docker config, which must be smaller than 500 kB. "
+                          "Compress it, or copy it into an image");
         } else {
             set_mode(add_config(d, f, p, file), p->is_executable ? 0555 : 0444);
         }
@@ -197,12 +198,14 @@ add_secrets_of_other_programs(struct deployment *d)
         const char *variable = strsep(&secret, "=");
 
         if (secret == NULL || !matches(all[i], "^[A-Za-z_][A-Za-z0-9_]*=" SECRET_NAME "$")) {
-            TELL("fault HAWSER_SECRETS: item %zu: allowed: VARIABLE=name_of_a_docker_secret",
+            TELL("fault HAWSER_SECRETS: item %zu must have the form "
+                 "VARIABLE=name_of_a_docker_secret",
                  i + 1);
         } else if (json_object_get(d->extras, variable) != NULL || names_contain(named, variable)) {
-            TELL("fault HAWSER_SECRETS: %s is set twice; allowed: once", variable);
+            TELL("fault HAWSER_SECRETS: %s is set twice. Remove one of the two", variable);
         } else if (is_secret_of_cluster(d, secret)) {
-            TELL("fault HAWSER_SECRETS: %s: %s is a secret of the cluster; allowed: a separate one",
+            TELL("fault HAWSER_SECRETS: %s: %s is one of the cluster's own secrets. Create a "
+                 "separate Docker secret for this variable",
                  variable,
                  secret);
         } else if (!has_secret(d, secret)) {
@@ -310,8 +313,8 @@ additions_check_roles(const struct deployment *d)
         }
     }
     if (!is_set("PGPOOL_ROLE_SECRETS") && count(role_secrets_of_pgpool(d)) > 0) {
-        TELL(
-            "say note: Pgpool-II gets all passwords of ROLE_SECRETS; set HA_GATEWAY_LOGINS=strict, "
-            "and name in PGPOOL_ROLE_SECRETS those whose clients have no TLS");
+        TELL("say note: Pgpool-II gets a copy of every password in ROLE_SECRETS. To limit that, "
+             "set HA_GATEWAY_LOGINS=strict, and list in PGPOOL_ROLE_SECRETS only the secrets of "
+             "roles whose clients do not use TLS");
     }
 }

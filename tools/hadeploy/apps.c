@@ -35,8 +35,8 @@ refuse_other_changes(struct deployment *d)
     }
     if (!is_file_deployed(d) || !matches(d->plan.restarts, "^(pgpool)?$") ||
         *d->plan.added != '\0') {
-        DIE("%s, or what it names, has changes that are not deployed; nothing was changed. First "
-            "type: %s",
+        DIE("%s, or a file or secret that it refers to, has changes that are not deployed yet. "
+            "Nothing was changed. First run: %s",
             get("env_file"),
             me("deploy --wait"));
     }
@@ -65,8 +65,8 @@ checked_name(void)
     const char *name = get("name");
 
     if (!matches(name, "^[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$") || (int)strlen(name) > most) {
-        DIE("app %s: the name is that of Docker secrets too; allowed: up to %d letters and "
-            "digits, with _, . or - between them",
+        DIE("app %s: invalid name. The name is also used for Docker secrets, so it must have at "
+            "most %d letters and digits, with only _, . or - between them",
             get("action"),
             most);
     }
@@ -77,7 +77,7 @@ static void
 demand_stack(const struct deployment *d)
 {
     if (!stack_runs(d)) {
-        DIE("the stack %s does not run; first type: %s", get("STACK"), me("deploy --wait"));
+        DIE("the stack %s is not running. First run: %s", get("STACK"), me("deploy --wait"));
     }
 }
 
@@ -85,7 +85,9 @@ static void
 advise_to_save(void)
 {
     if (is_set("HA_BACKUP")) {
-        TELL("say to keep that secret outside the cluster too: %s", me("save FILE"));
+        TELL("say the backups do not contain this secret. To save a copy outside the cluster, run: "
+             "%s",
+             me("save FILE"));
     }
 }
 
@@ -123,7 +125,7 @@ verb_add_app(struct deployment *d)
     if (keeps_copies(d)) {
         STEP("decide", "admit_apps");
     }
-    TELL("say the role %s owns the database %s, and has its password in the secret %s%s",
+    TELL("say the role %s owns the database %s. Its password is in the Docker secret %s%s",
          name,
          name,
          of_stack("password_"),
@@ -167,7 +169,7 @@ static void
 print_or_renew_password(const struct deployment *d, const char *secret)
 {
     if (is_set("new") ? !has_any_secret(d) : *secret == '\0') {
-        DIE("app password: no such application; allowed: %s",
+        DIE("app password: no such application. Existing applications: %s",
             *applications(d) != '\0' ? applications(d) : "none");
     }
     if (!is_set("new")) {
@@ -215,24 +217,28 @@ verb_save(struct deployment *d)
 
     prepare_as_deployed(d);
     if (!stack_runs(d)) {
-        DIE("the stack %s does not run", get("STACK"));
+        DIE("the stack %s is not running", get("STACK"));
     }
     if (!is_file_deployed(d)) {
-        TELL("warn %s has changes that are not deployed, and is saved with them", get("env_file"));
+        TELL("warn %s has changes that are not deployed yet. The saved file includes these changes",
+             get("env_file"));
     }
     if (!is_set("HA_BACKUP")) {
-        TELL("warn HA_BACKUP is not set, so the data are in no repository");
+        TELL("warn HA_BACKUP is not set, so there are no backups. The saved file contains no data, "
+             "and is not enough for a restore");
     }
     for (const struct image *image = d->images; image < d->images + d->n_images; image++) {
         if (!image->is_of_registry && !image_is_of_a_release(image)) {
-            TELL("warn your image %s is not in the file, and a restore needs it. Keep it too: "
-                 "docker save -o image.tar %s",
+            TELL("warn your image %s is not included in the saved file, but a restore needs it. To "
+                 "save the image too, run: docker save -o image.tar %s",
                  image->name,
                  image->name);
         }
     }
     if (*status_cluster(d->status) == '\0') {
-        DIE("no cluster answers, so its settings cannot be saved: %s", me("status"));
+        DIE("the cluster does not respond, so its settings cannot be saved. To find the cause, "
+            "run: %s",
+            me("status"));
     }
     EACH(secret, below(service_of(d, "database"), "Spec.TaskTemplate.ContainerSpec.Secrets"))
     {

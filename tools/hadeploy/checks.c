@@ -18,7 +18,7 @@ refuse_newer_stack(const struct deployment *d)
 
         if (matches(level, "^[0-9]+$") && strtol(level, NULL, 10) > STACK_LEVEL) {
             DIE("%s was deployed by a newer deploy/hawser (stack level %s, this one knows %d); "
-                "nothing was changed. Use the deploy directory of the release that runs there",
+                "nothing was changed. Use the deploy directory of the release that is running",
                 picture_text(service, "Spec.Name"),
                 level,
                 STACK_LEVEL);
@@ -72,7 +72,7 @@ refuse_foreign_services(const struct deployment *d)
             foreign);
     }
     if (*foreign != '\0') {
-        TELL("say note: a deployment replaces %s", foreign);
+        TELL("say note: a deployment replaces these services, which are not Hawser's: %s", foreign);
     }
 }
 
@@ -116,8 +116,8 @@ tell_unknown_variables(const struct deployment *d, const json_t *service, const 
         }
     }
     if (*gone != '\0') {
-        TELL("say note: %s has settings that these files do not know, and a deployment ends them: "
-             "%s",
+        TELL("say note: the service %s has settings that are not in these stack files, so a "
+             "deployment removes them: %s",
              picture_text(service, "Spec.Name"),
              gone);
     }
@@ -144,14 +144,17 @@ check_stack_there(const struct deployment *d)
         const json_t *in_files = json_object_get(below(files, "services"), name);
 
         if (in_files == NULL) {
-            TELL("say note: %s is not known to these files and stays as it is", whole);
+            TELL("say note: the service %s is not in these stack files, and is left unchanged",
+                 whole);
         } else if (is_ours(d, name)) {
             older = level_of(d, name) == STACK_LEVEL ? older : with(older, " ", whole);
             tell_unknown_variables(d, service, in_files);
         }
     }
     if (*older != '\0') {
-        TELL("say note: an older deploy/hawser deployed %s; a deployment updates them", older);
+        TELL("say note: these services were deployed by an older deploy/hawser, and a deployment "
+             "updates them: %s",
+             older);
     }
 }
 
@@ -224,8 +227,8 @@ check_gateways(struct deployment *d)
          *name != NULL;
          name++) {
         if (service_of(d, *name) != NULL && !names_contain(d->gateways, *name)) {
-            TELL("say note: %s keeps running and is not updated; when its clients have moved: "
-                 "docker service rm %s",
+            TELL("say note: the gateway %s keeps running, but is no longer updated. When its "
+                 "clients use the new gateway, run: docker service rm %s",
                  of_stack(*name),
                  of_stack(*name));
         }

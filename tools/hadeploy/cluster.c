@@ -40,7 +40,7 @@ cluster_recall(struct deployment *d)
 json_t *
 cluster_probe_volumes(const struct deployment *d, int seconds, const char *script)
 {
-    TELL("doing looking into the volumes");
+    TELL("doing checking the volumes for existing data");
     return probe("volumes",
                  seconds,
                  WORDS("--constraint",
@@ -97,8 +97,8 @@ cluster_judge(struct deployment *d)
             answering);
     } else if (is("verb", "deploy") && !stack_runs(d) && !is_set("HA_CLUSTER_ID") &&
                is_removed_everywhere(d)) {
-        TELL("note the stack was removed, and its cluster %s from every node, so a new one is "
-             "founded",
+        TELL("note the stack was removed, and the cluster %s was deleted from every node, so a new "
+             "cluster is created",
              d->cluster_id);
         d->cluster_id = "";
     }
@@ -138,13 +138,15 @@ loss_by_lists(const struct deployment *d)
     const char *loss = "";
 
     for (char **a = items(cluster_leaving(d)); *a != NULL; a++) {
-        loss = format("%s%s leaves, and it is not known what the cluster loses with it: %s\n",
+        loss = format("%s%s will be removed from the cluster. The cluster does not respond, so "
+                      "Hawser cannot tell whether that loses data. To check, run: %s\n",
                       loss,
                       *a,
                       me("status"));
     }
     if (count(get("REPLICAS_IP")) == 0 || count(listed(VOTERS)) < 3) {
-        TELL("note the new list allows no failover, which needs a standby and three voters");
+        TELL("note with the new member list, no failover is possible. A failover needs a standby "
+             "and three voting members");
     }
     return loss;
 }
@@ -179,8 +181,9 @@ plan_other_members(struct deployment *d)
         d->only_joins = "on";
     } else if (may_hide_cluster(d)) {
         d->only_joins = "on";
-        TELL("note the former members do not answer and may have a cluster, so the new ones found "
-             "none. If there never was one, type docker stack rm %s, and deploy again",
+        TELL("note the previous members do not respond and might already have a cluster, so the "
+             "new members will not create one. If there never was a cluster, run `docker stack rm "
+             "%s`, then deploy again",
              get("STACK"));
     }
 }
@@ -257,20 +260,24 @@ cluster_plan_primary(struct deployment *d)
                            (is("PRIMARY_IP", head) || is_primary_repeated(d));
     if (names_contain(get("expelled"), get("PRIMARY_IP")) &&
         *address_of(get("PRIMARY_IP")) == '\0') {
-        DIE("PRIMARY_IP: %s is expelled; allowed: a member", get("PRIMARY_IP"));
+        DIE("PRIMARY_IP: %s was expelled from the cluster. Set PRIMARY_IP to the address of a "
+            "current member",
+            get("PRIMARY_IP"));
     }
     if (*head == '\0' || is("PRIMARY_IP", head)) {
         return;
     }
     if (d->takes_any_primary) {
-        TELL("note the primary is %s now, and stays it; to move it: %s",
+        TELL("note the current primary is %s, not the one in your settings, and a deployment does "
+             "not move it. To move the primary, run: %s",
              head,
              me(format("declare %s", get("PRIMARY_IP"))));
     } else if (refusal != NULL) {
         DIE("%s", refusal);
     } else {
-        TELL(
-            "note the primary is %s now, and a deployment moves it to %s", head, get("PRIMARY_IP"));
+        TELL("note the current primary is %s, and a deployment moves the primary to %s",
+             head,
+             get("PRIMARY_IP"));
     }
     /* A deployment that began beside a serving primary agrees to no loss. Only that primary's own
      * agent knows that it serves: the others count on a lost one until its lease ends. */

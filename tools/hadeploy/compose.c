@@ -22,7 +22,8 @@ value_of(const char *form)
     const bool is_unset = *rest == ':' ? !is_set(name) : getenv(name) == NULL;
 
     if (!matches(form, "^[A-Za-z_][A-Za-z0-9_]*(:?[-?]|$)")) {
-        TELL("fault a compose file of the stack has a $ before no variable; allowed: $$");
+        TELL("fault a compose file of the stack has a $ that is not followed by a variable name. "
+             "For a literal dollar sign, write $$");
     }
     rest += *rest == ':';
     if (is_unset && *rest == '?') {

@@ -40,7 +40,7 @@ tell_plan(const struct deployment *d)
         TELL("complain hawser: no task restarts");
     }
     if (*p->added != '\0') {
-        TELL("complain hawser: these are added: %s", p->added);
+        TELL("complain hawser: these services are added: %s", p->added);
     }
     for (char **line = lines_of(sentences(p->weakenings, "\n")); *line != NULL; line++) {
         TELL("warn the deployment %s", *line);
@@ -64,16 +64,18 @@ judge_plan(const struct deployment *d)
         names_contain(d->plan.restarts, "database") || names_contain(d->plan.restarts, "witness");
 
     if (d->swarm.tasks == NULL) {
-        refuse_unless_forced(format("Swarm does not describe the stack %s, so a deployment may "
-                                    "stop the writes or weaken the policy. %s",
-                                    get("STACK"),
-                                    d->survey_failure),
-                             "Try again");
+        refuse_unless_forced(
+            format("the state of the stack %s could not be read from Swarm, so a deployment might "
+                   "stop writes or reduce the protection of your data. %s",
+                   get("STACK"),
+                   d->survey_failure),
+            "Try again");
     } else if (*d->plan.danger != '\0') {
         refuse_unless_forced(d->plan.danger, "Bring that member back, or remove it");
     } else if (stops_members && *picture_text(d->status, "cluster_id") == '\0') {
         /* This is no refusal, because the deployment may be what brings the cluster back. */
-        TELL("warn no agent answers, so the members restart even if that stops the writes");
+        TELL("warn no agent responds, so Hawser cannot check whether a restart is safe. The "
+             "members restart even if that stops writes");
     } else if (stops_members && is_set("expelled") &&
                json_array_size(below(d->status, "members")) < 3) {
         TELL("warn fewer than three members are left, so writes wait during each restart");
@@ -83,19 +85,19 @@ judge_plan(const struct deployment *d)
 static void
 judge_switch(const struct deployment *d)
 {
-    const char *danger = format("PGPOOL_LOCAL is turned %s, so the service %s is made anew, and "
-                                "applications have no gateway for about half a minute",
+    const char *danger = format("PGPOOL_LOCAL is turned %s, so the service %s must be recreated, "
+                                "and applications have no gateway for about half a minute",
                                 local_is_on(d) ? "on" : "off",
                                 of_stack("pgpool"));
 
     if (!names_contain("deploy check", get("verb"))) {
-        TELL("fault %s. First type: %s", danger, me("deploy --wait --force"));
+        TELL("fault %s. First run: %s", danger, me("deploy --wait --force"));
     } else {
-        refuse_unless_forced(
-            local_is_on(d)
-                ? danger
-                : format("%s. Their URLs then fail until you repeat each `app add`", danger),
-            "Choose a quiet moment");
+        refuse_unless_forced(local_is_on(d) ? danger
+                                            : format("%s. Their database URLs then fail until you "
+                                                     "run `app add` again for each application",
+                                                     danger),
+                             "Choose a time with little traffic");
     }
 }
 
@@ -188,8 +190,8 @@ verb_check_stack(struct deployment *d)
     if (is_set("print")) {
         STEP("show_stack", stack_text(d, "all"));
     }
-    TELL("say everything is valid, and nothing was changed; the file has primary %s, replicas "
-         "%s,%s failover %s",
+    TELL("say everything is valid, and nothing was changed; your settings specify primary %s, "
+         "replicas %s,%s failover %s",
          get("PRIMARY_IP"),
          get_or("REPLICAS_IP", "none"),
          is_set("READER_IPS") ? format(" readers %s,", get("READER_IPS")) : "",
@@ -266,8 +268,8 @@ static void
 bring_members_in(const struct deployment *d)
 {
     if (d->needs_restart) {
-        TELL("say note: no cluster of level 6 answers, so the tasks restart one by one to get the "
-             "new members");
+        TELL("say note: the cluster does not respond or its protocol version (level) is below 6, "
+             "so the tasks restart one at a time to get the new member list");
         for (char **name = items("database witness pgpool pgbouncer"); *name != NULL; name++) {
             if (service_of(d, *name) != NULL) {
                 STEP("change_service", "update", "--force", of_stack(*name));
@@ -279,8 +281,8 @@ bring_members_in(const struct deployment *d)
     }
     /* It is not begun here: each rotation restarts all tasks, and clients need the new values. */
     if (*cluster_leaving(d) != '\0') {
-        TELL("note %s had the cluster's secrets. Unless you wipe what is removed, rotate them "
-             "afterwards: '%s', and likewise %s",
+        TELL("note the cluster's secrets were stored on %s. Unless you erase every machine that "
+             "you remove, replace the secrets afterwards. Run '%s', and do the same for: %s",
              cluster_leaving(d),
              me("rotate cluster"),
              secrets_purposes("cluster"));
@@ -315,7 +317,8 @@ wait_for_all(const struct deployment *d)
     if (service_of(d, "database") == NULL) {
         STEP("wait_for_gateways", d->gateways);
         if (names_contain(d->gateways, "pgpool") && !same(get_or("PGPOOL_READ_PORT", "0"), "0")) {
-            TELL("say Pgpool-II leads to the primary on port %s, and to the standbys on port %s",
+            TELL("say Pgpool-II routes connections to the primary on port %s, and to the standbys "
+                 "on port %s",
                  get_or_preset("PGPOOL_PORT"),
                  get("PGPOOL_READ_PORT"));
         }

@@ -27,8 +27,8 @@ find_database(const struct deployment *d)
         }
     }
     if (found == NULL) {
-        DIE("the Swarm has kept no variables of such a stack, which it does from 0.4.0 on; copy "
-            "your hawser.env to %s",
+        DIE("the Swarm has no stored settings for this stack (only Hawser 0.4.0 and later store "
+            "them). Copy your hawser.env to %s",
             get("env_file"));
     }
     if (count(stacks) > 1) {
@@ -55,7 +55,7 @@ line_from_services(const struct deployment *d, const char *name)
             return line;
         }
     }
-    DIE("the Swarm has not kept the value of %s; copy your hawser.env to %s",
+    DIE("the value of %s is not stored in the Swarm. Copy your hawser.env to %s",
         name,
         get("env_file"));
 }
@@ -84,7 +84,9 @@ line_for_copy(const struct deployment *d, const struct owners_file *f)
                  (picture_int(config, "File.Mode") & S_IXUSR) != 0 ? "700" : "600");
         }
     }
-    TELL("say %s is now %s, a copy of what is deployed", f->variable, path_beside_file(path));
+    TELL("say set %s to %s, which is a copy of the deployed content",
+         f->variable,
+         path_beside_file(path));
     return line_for_file(f->variable, path);
 }
 

@@ -60,7 +60,9 @@ choose(const struct deployment *d, struct image *image)
         return;
     }
     if (image->is_kept && image->had.local == NULL && !same(image_pin(image), image->reference)) {
-        TELL("fault this manager lacks the image %s, which the stack runs", image->reference);
+        TELL("fault this manager does not have the image %s, which the stack uses, so it cannot "
+             "copy it to other nodes",
+             image->reference);
     }
     EACH(node, out_of_reach(d, image->reference))
     {
@@ -98,7 +100,7 @@ send_files(const struct deployment *d)
         if (try_ssh(node).status == 0) {
             STEP("send_files", node_name_of(node), node_address(node));
         } else {
-            TELL("warn %s gets no copy of this directory, because %s",
+            TELL("warn the deploy directory is not copied to %s, because %s",
                  node_name_of(node),
                  try_ssh(node).text);
         }
@@ -127,7 +129,7 @@ void
 verb_distribute(struct deployment *d)
 {
     prepare_variables(d);
-    TELL("doing trying SSH");
+    TELL("doing testing the SSH connections to the other nodes");
     images_ask(d);
     await_answers();
     for (size_t i = 0; i < d->n_images; i++) {
@@ -146,7 +148,8 @@ verb_distribute(struct deployment *d)
         send_files(d);
     }
     if (*nodes_that_are_down(d) != '\0' && names_contain(get("brings"), "images")) {
-        TELL("%s these nodes are down, and got nothing: %s; when they are back, type: %s",
+        TELL("%s nothing was copied to these nodes, because they are down: %s. When they are up "
+             "again, run: %s",
              names_contain(get("brings"), "unless_pulled") ? "warn" : "die",
              nodes_that_are_down(d),
              me("distribute"));
@@ -180,7 +183,7 @@ verb_push(struct deployment *d)
 {
     prepare_variables(d);
     if (is_set("updates") && !stack_runs(d)) {
-        DIE("the stack %s does not run, so there is nothing to update; allowed: %s",
+        DIE("the stack %s is not running, so there is nothing to update. To deploy it, run: %s",
             get("STACK"),
             me("deploy"));
     }

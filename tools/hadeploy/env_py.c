@@ -66,9 +66,16 @@ check_other(const char *path, const struct envfile *f)
     const char *like = nearest(f->name, strlen(f->name) > 8 ? 2 : 1, OURS);
 
     if (names_contain("HA_* HAWSER_* PGPOOL_* PGBOUNCER_*", f->name)) {
-        NOTE(path, f->line, "%s: not read there; it has an effect only in hawser.env", f->name);
+        NOTE(path,
+             f->line,
+             "%s: this variable is ignored in this file. Set it in hawser.env",
+             f->name);
     } else if (like != NULL && !matches(f->name, "^[a-z_]*$")) {
-        NOTE(path, f->line, "%s: is %s meant? Only these are read: " OURS, f->name, like);
+        NOTE(path,
+             f->line,
+             "%s: did you mean %s? Only these variables are read: " OURS,
+             f->name,
+             like);
     }
 }
 
@@ -86,7 +93,7 @@ remember(const struct reader *r, const struct envfile *f)
     if (line != NULL) {
         NOTE(r->path,
              f->line,
-             "%s is already set in line %lld; the last value counts, as in Python",
+             "%s is already set in line %lld; the last value is used, as in Python",
              f->name,
              json_integer_value(line));
     }
@@ -146,7 +153,7 @@ take_ours(const struct reader *r, const json_t *env_lines)
         if (*get(name) != '\0' && strcmp(get(name), value) != 0) {
             NOTE(r->path,
                  line,
-                 "%s is %s here, and %s in %s; %s counts",
+                 "%s is %s here, and %s in %s; %s is used",
                  name,
                  value,
                  get(name),
@@ -174,6 +181,6 @@ read_env_py(const char *path, char *text, size_t size, const json_t *env_lines)
     }
     take_ours(&r, env_lines);
     if (*get("POSTGRES_PRIMARY_NODE") == '\0') {
-        TELL("fault --env-py %s: no POSTGRES_PRIMARY_NODE = '...' in it", path);
+        TELL("fault --env-py %s: the file has no line POSTGRES_PRIMARY_NODE = '...'", path);
     }
 }

@@ -66,7 +66,11 @@ is_first(json_t *lines, const char *path, const struct envfile *f)
     const json_int_t first = json_integer_value(json_object_get(lines, f->name));
 
     if (first != 0) {
-        FAULT(path, f->line, "%s is already set in line %lld; allowed: once", f->name, first);
+        FAULT(path,
+              f->line,
+              "%s is already set in line %lld. Remove one of the two lines",
+              f->name,
+              first);
     }
     return first == 0 && json_object_set_new(lines, f->name, json_integer(f->line)) == 0;
 }
@@ -85,7 +89,7 @@ unquote(const char *path, struct envfile *f, bool is_verbatim, bool is_ours)
         FAULT(path, f->line, "%s: %s", f->name, err.text);
         return false;
     }
-    NOTE(path, f->line, "%s is taken as it stands, but %s", f->name, err.text);
+    NOTE(path, f->line, "the value of %s is used exactly as written, but %s", f->name, err.text);
     f->value = whole;
     return true;
 }
@@ -111,8 +115,8 @@ read_env(const char *path, struct envfile f, json_t *lines, json_t *extras)
         if (rc == HA_OK && !is_verbatim && matches(f.value, "^([^'\"#][^#]*)?\\$[{A-Z]")) {
             NOTE(path,
                  f.line,
-                 "%s: nothing is expanded, so the $ is part of the value; if "
-                 "that is meant, put the value in single quotes",
+                 "%s: variables are not expanded in this file, so the $ is part of the value. If "
+                 "you intend that, put the value in single quotes",
                  f.name);
         }
         if (rc != HA_OK) {
@@ -149,8 +153,8 @@ read_env(const char *path, struct envfile f, json_t *lines, json_t *extras)
     for (char **item = items(get("HAWSER_SECRETS")); *item != NULL; item++) {
         name = format("%.*s", (int)strcspn(*item, "="), *item);
         if (matches(name, "^[A-Za-z0-9_]+$") && !is_extra(name, lists)) {
-            TELL("fault HAWSER_SECRETS: %s: nothing would use it; allowed: a variable that "
-                 "HA_SERVER_ENV or HA_INITDB_ENV names, or one of: " CONFIG_SERVER_ENV,
+            TELL("fault HAWSER_SECRETS: %s: no program would receive this variable. List it in "
+                 "HA_SERVER_ENV or HA_INITDB_ENV, or use one of: " CONFIG_SERVER_ENV,
                  name);
         }
     }
@@ -164,7 +168,7 @@ read_files(char *env, size_t env_size, char *env_py, size_t env_py_size)
     size_t n;
 
     if (env_size > FILE_BYTES_MAX || env_py_size > FILE_BYTES_MAX) {
-        TELL("die %s: too big; allowed: 1 MB",
+        TELL("die %s: the file is too large (the limit is 1 MB)",
              get(env_size > FILE_BYTES_MAX ? "env_file" : "env_py"));
         return extras;
     }

@@ -199,8 +199,8 @@ stays(const struct deployment *d, const struct image *image, bool is_pinned)
         seconds_of(image->built) >= seconds_of(image->had.built)) {
         return false;
     }
-    TELL("warn this manager has missed an update of %s, so the stack keeps %s. On a manager that "
-         "has it, type: %s",
+    TELL("warn this manager has an outdated copy of the image %s, so the stack keeps %s. On a "
+         "manager that has the current image, run: %s",
          image->name,
          image->had.reference,
          me("distribute"));

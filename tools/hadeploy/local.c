@@ -175,13 +175,15 @@ local_check(const struct deployment *d)
     const char *sharing = local_is_on(d) ? nodes_that_share(d, position_in_file()) : "";
 
     if (*sharing != '\0') {
-        TELL("warn PGPOOL_LOCAL=%s gives the gateways of %s one name, so the applications of each "
-             "wait when the other machine is lost. %s",
+        TELL("warn PGPOOL_LOCAL=%s gives the gateways on %s the same host name, so if one of these "
+             "machines fails, applications on the other one also have to wait. %s",
              get("PGPOOL_LOCAL"),
              sharing,
              local_choose_position(d) == position_in_file()
-                 ? "A node gets another ID when it leaves the Swarm and joins it again"
-                 : format("Set PGPOOL_LOCAL=%d, deploy, and repeat each `app add`",
-                          local_choose_position(d)));
+                 ? "The name comes from the node's ID. To get a new ID, let one of the nodes leave "
+                   "the Swarm and join it again"
+                 : format(
+                       "Set PGPOOL_LOCAL=%d, deploy, then run `app add` again for each application",
+                       local_choose_position(d)));
     }
 }

@@ -38,7 +38,7 @@ declare(struct deployment *d)
         names = with(names, " ", node_name_of(node));
     }
     if (*address_of(get("name")) == '\0') {
-        DIE("%s: no node of this Swarm; allowed: %s", get("name"), names);
+        DIE("%s is not a node of this Swarm. Choose one of: %s", get("name"), names);
     }
     set("MEMBERS_PRIMARY_IP", fact(d->running, "PRIMARY_IP"));
     set("MEMBERS_REPLICAS_IP", fact(d->running, "REPLICAS_IP"));
@@ -168,8 +168,8 @@ main(int argc, char **argv)
             records_end();
         }
     }
-    (void)fputs(
-        "hadeploy: the deploy/hawser of its release runs it, with less than 256 MB of files\n",
-        stderr);
+    (void)fputs("hadeploy: this program is only for use by the deploy/hawser of the same release, "
+                "and its input must be smaller than 256 MB\n",
+                stderr);
     return 2;
 }

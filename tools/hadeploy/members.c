@@ -81,8 +81,9 @@ check_members(const char *primary, const char *members, const char *readers)
     }
     for (char **a = items(eligible); *a != NULL; a++) {
         if (!names_contain(listed, *a)) {
-            TELL("say note: node %s is not listed%s: its task will wait. List it, or: docker node "
-                 "update --label-add database=false NODE",
+            TELL("say note: node %s is not listed as a member%s, so its database task will only "
+                 "wait. Add the node to the member list, or exclude it with: docker node update "
+                 "--label-add database=false NODE",
                  *a,
                  get("in_place"));
         }
@@ -148,9 +149,11 @@ find_labels(void)
             continue;
         }
         if (!names_contain(members, address_of(node))) {
-            TELL("say note: node %s is no member: its label %s is not used", node, label);
+            TELL("say note: node %s is not a member of the cluster, so its label %s is ignored",
+                 node,
+                 label);
         } else if (!matches(tag, "^[^=]*=.") || matches(tag, "[[:space:][:cntrl:]$\"'\\]")) {
-            TELL("fault node %s, label %s: allowed: a value, without spaces, quotes, \\ and $",
+            TELL("fault node %s, label %s: the label needs a value without spaces, quotes, \\ or $",
                  node,
                  label);
         } else if (!matches(tag, "^upstream=")) {
@@ -158,10 +161,11 @@ find_labels(void)
         } else if (*address_of(tag + 9) != '\0') {
             tags = format("%s\n%s/upstream=%s", tags, address_of(node), address_of(tag + 9));
         } else {
-            TELL("fault node %s, label %s: no node of this Swarm; allowed: %s",
-                 node,
-                 label,
-                 column(0, false));
+            TELL(
+                "fault node %s, label %s: the value is not a node of this Swarm. Choose one of: %s",
+                node,
+                label,
+                column(0, false));
         }
     }
     return tags;

@@ -136,7 +136,7 @@ add_options(struct plan *plan, const struct swarm *swarm, const struct service *
                                  picture_text(task, "LogDriver.Options.max-size"),
                                  picture_text(s->compose, "logging.options.max-size"));
     if (!is_named) {
-        put(plan->changes, format("the stack's files have other options for %s", s->name), "");
+        put(plan->changes, format("options of the service %s in the stack files", s->name), "");
     }
 }
 
@@ -159,7 +159,7 @@ add_difference(struct plan *plan, const struct swarm *swarm, const struct servic
         if (same(name, FORM)) {
             add_options(plan, swarm, s);
         } else if (!add_if_different(plan, name, had, wanted)) {
-            put(plan->changes, "the stack's files have other variables", "");
+            put(plan->changes, "the list of variables in the stack files", "");
         }
         if (what != NULL) {
             put(plan->weakenings, format("%s (%s)", what, difference(name, had, wanted)), "");

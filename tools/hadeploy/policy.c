@@ -26,35 +26,35 @@ static const struct {
 } POLICY[] = {
     {"HA_SYNC", WORD, "off,on,quorum,strict", NULL, "weakens synchronous commits"},
     {"HA_SYNC_COUNT", LESS, NULL, NULL, "lets commits wait for fewer standbys"},
-    {"HA_FAILOVER", WORD, "declared,auto", NULL, "ends the automatic failover"},
+    {"HA_FAILOVER", WORD, "declared,auto", NULL, "disables automatic failover"},
     {"HA_MAX_LAG", MORE, NULL, NULL, "lets a failover lose more commits"},
     {"HA_LAST_MILE", WORD, "0,*", NULL, "lets a failover lose more commits"},
-    {"HA_ON_STOP", WORD, "stop,*", NULL, "ends the handover before a stop"},
-    {"HA_STANDBY_READS", WORD, "any,fresh", NULL, "ends fresh reads"},
-    {"HA_DIVERGED", WORD, "off,*", NULL, "no longer keeps diverged commits"},
-    {"HA_SICK_MS", WORD, "0,*", NULL, "no longer notices a sick server"},
-    {"HA_SCRUB_EVERY", WORD, "0,*", NULL, "ends the scrubs"},
-    {"HA_HEAL", WORD, "off,*,on", NULL, "may end the healing of damaged members"},
-    {"HA_BACKUP", OTHER, NULL, NULL, "ends the backups to that repository"},
+    {"HA_ON_STOP", WORD, "stop,*", NULL, "disables the switchover before a shutdown"},
+    {"HA_STANDBY_READS", WORD, "any,fresh", NULL, "allows stale reads on standbys"},
+    {"HA_DIVERGED", WORD, "off,*", NULL, "stops saving commits that a failover leaves behind"},
+    {"HA_SICK_MS", WORD, "0,*", NULL, "stops detecting unhealthy servers"},
+    {"HA_SCRUB_EVERY", WORD, "0,*", NULL, "disables checks for corrupted data"},
+    {"HA_HEAL", WORD, "off,*,on", NULL, "may disable automatic repair of corrupted data"},
+    {"HA_BACKUP", OTHER, NULL, NULL, "stops backups to that repository"},
     {"HA_BACKUP_EVERY", MORE, NULL, "HA_BACKUP", "makes backups less often"},
     {"HA_BACKUP_VERIFY_EVERY", MORE, NULL, "HA_BACKUP", "checks backups less often"},
-    {"HA_BACKUP_DRILL_EVERY", MORE, NULL, "HA_BACKUP", "drills backups less often"},
-    {"HA_BACKUP_MAX_AGE", WORD, "0,*", "HA_BACKUP", "ends the alarm of an overdue backup"},
+    {"HA_BACKUP_DRILL_EVERY", MORE, NULL, "HA_BACKUP", "runs test restores less often"},
+    {"HA_BACKUP_MAX_AGE", WORD, "0,*", "HA_BACKUP", "disables the alert for overdue backups"},
     {"HA_BACKUP_KEEP", KEEP, NULL, "HA_BACKUP", "may expire backups sooner"},
-    {"HA_WEBHOOK_URL", OTHER, NULL, NULL, "ends the notifications of that webhook"},
-    {"HA_WEBHOOK_SECRET_FILE", GONE, NULL, "HA_WEBHOOK_URL", "ends the webhook's signatures"},
-    {"HA_NOTIFY_FILE", GONE, NULL, NULL, "ends the notifications"},
-    {"HA_HOOKS", GONE, NULL, NULL, "ends the notifications of hooks"},
-    {"HA_CLIENT_TLS", WORD, "optional,required", NULL, "lets clients in without TLS"},
-    {"HA_CLIENT_NETWORKS", GONE, NULL, NULL, "lets clients in from everywhere"},
-    {"HA_HBA_FILE", GONE, NULL, NULL, "ends the access rules of that file"},
-    {"HA_LOCAL_AUTH", WORD, "trust,*", NULL, "lets local clients in without a password"},
+    {"HA_WEBHOOK_URL", OTHER, NULL, NULL, "stops notifications to that webhook"},
+    {"HA_WEBHOOK_SECRET_FILE", GONE, NULL, "HA_WEBHOOK_URL", "stops signing webhook requests"},
+    {"HA_NOTIFY_FILE", GONE, NULL, NULL, "disables notifications"},
+    {"HA_HOOKS", GONE, NULL, NULL, "stops notifications to hooks"},
+    {"HA_CLIENT_TLS", WORD, "optional,required", NULL, "allows clients without TLS"},
+    {"HA_CLIENT_NETWORKS", GONE, NULL, NULL, "allows clients from any address"},
+    {"HA_HBA_FILE", GONE, NULL, NULL, "removes the access rules of that file"},
+    {"HA_LOCAL_AUTH", WORD, "trust,*", NULL, "allows local logins without a password"},
     {"HA_GATEWAY_LOGINS", WORD, "lenient,strict", NULL, "weakens logins at the gateways"},
-    {"HA_HTTP_TLS", WORD, "optional,required", NULL, "lets the agents answer without TLS"},
-    {"HA_HTTP_CLIENT_CERT", WORD, "optional,required", NULL, "ends the agents' client certificates"},
-    {"HA_HTTP_NETWORKS", GONE, NULL, NULL, "lets the agents answer everybody"},
+    {"HA_HTTP_TLS", WORD, "optional,required", NULL, "allows HTTP requests without TLS"},
+    {"HA_HTTP_CLIENT_CERT", WORD, "optional,required", NULL, "stops requiring HTTP client certificates"},
+    {"HA_HTTP_NETWORKS", GONE, NULL, NULL, "allows HTTP requests from any address"},
     {"HA_SOURCE_SSLMODE", WORD, "disable,require,*", NULL, "weakens TLS to the other site"},
-    {"HA_TLS_CA_FILE", GONE, NULL, NULL, "ends the use of your own certificates"},
+    {"HA_TLS_CA_FILE", GONE, NULL, NULL, "stops using your own certificates"},
 };
 /* clang-format on */
 
@@ -135,7 +135,7 @@ policy_weakening(const char *name, const json_t *had, const json_t *wanted)
     }
     if (strcmp(name, "POSTGRESQL_CONF") == 0 && matches(before, "archive_(command|library)") &&
         !matches(after, "archive_(command|library)")) {
-        return "ends your own archive of WAL, which backups may need";
+        return "stops your own WAL archiving, which backups may need";
     }
     return matches(name, "^(PGBACKREST|WALG|AWS)_") && *before != '\0' && *after == '\0'
                ? "removes a variable that backups may need"

@@ -54,7 +54,9 @@ yields(const char *name, const char *to)
     if (strcmp(name, SESSION) != 0 || *get(name) != '\0') {
         return false;
     }
-    TELL("note %s has port 6434, so PgBouncer gets no session port; " SESSION " gives it one", to);
+    TELL("note %s already uses port 6434, so PgBouncer has no port for session pooling. To choose "
+         "another port, set " SESSION "",
+         to);
     set(SESSION, "0");
     return true;
 }
@@ -123,7 +125,8 @@ check_others_ports(void)
                  p[0],
                  port,
                  other,
-                 may_work ? " too, and no node can run both" : "; allowed: a free one");
+                 may_work ? " too, so the two cannot run on the same node"
+                          : "; allowed: a free one");
         }
     }
     return unpublished;

@@ -102,8 +102,8 @@ find_witness(struct deployment *d)
         (is_set("WITNESS_IPS") && (service_of(d, "witness") != NULL ||
                                    json_object_get(d->configs, of_stack("unproven")) != NULL));
     if (is_set("WITNESS_IPS") && !d->has_witness) {
-        TELL("warn WITNESS_IPS=%s: this stack runs no witness, and if no other stack does, a vote "
-             "is missing; --witness adds it",
+        TELL("warn WITNESS_IPS=%s: this stack does not run a witness. Unless another stack runs "
+             "it, the cluster is missing a vote. To deploy the witness, add --witness",
              get("WITNESS_IPS"));
     }
 }
@@ -122,8 +122,8 @@ choose_image(const struct deployment *d, struct image *image)
 
     await_answers();
     if (lacking != NULL) {
-        TELL("warn %s lacks the new content of the image %s, so the stack keeps what it has. When "
-             "the cluster serves again, type: %s",
+        TELL("warn %s does not have the new version of the image %s, so the stack keeps its "
+             "current version. When the cluster accepts connections again, run: %s",
              fact(lacking, "node"),
              image->name,
              me("update"));
@@ -195,7 +195,7 @@ refuse_other_encodings(const struct deployment *d)
                  "The stack keeps that value. Saving the file as UTF-8 would change it",
                  name);
         } else {
-            TELL("fault %s: its value is not UTF-8; allowed: a file saved as UTF-8", name);
+            TELL("fault %s: its value is not valid UTF-8. Save the file as UTF-8", name);
         }
     }
 }

@@ -94,7 +94,8 @@ tell_rejection(const struct deployment *d, const struct image *image, const json
                         (will_start(d, image->kind) && is_set("head") && !is_set("force")) ||
                         !names_contain(listed_in_stack(d, MEMBERS), address);
 
-    TELL("%s %s lacks the image %s%s, or cannot start it. Swarm says: %s. This brings it there: %s",
+    TELL("%s %s does not have the image %s%s, or cannot start it. Swarm reports: %s. To copy the "
+         "image to that node, run: %s",
          is_needed && is_new ? "fault" : "warn",
          fact(task, "node"),
          image->reference,
@@ -120,8 +121,8 @@ tell_missing_ipvs(const struct deployment *d, const char *node, bool is_member)
         }
     }
     if (*cure != '\0') {
-        TELL("%s %s has no IPVS, so Swarm leads no client from there to a gateway; install a "
-             "kernel with the module ip_vs, or set%s",
+        TELL("%s %s has no IPVS support in its kernel, so Swarm cannot route clients from that "
+             "node to a gateway. Install a kernel with the module ip_vs, or set%s",
              is_member && is("verb", "check") && !stack_runs(d) ? "fault" : "warn",
              node,
              cure);
@@ -153,17 +154,17 @@ judge_node(const struct deployment *d, const struct image *image, const json_t *
             tell_missing_ipvs(d, node, is_member);
         }
         if (port > 0) {
-            TELL("%s %s: that port is taken on %s; stop the program that `ss -ltnp` shows there, "
-                 "or set a free one",
+            TELL("%s %s: this port is already in use on %s. Stop the program that `ss -ltnp` shows "
+                 "there, or choose a free port",
                  is_member && !may_be_stopping(d) ? "fault" : "warn",
                  items(d->new_ports)[port - 1],
                  node);
         }
     } else if (!same(fact(task, "state"), "Complete")) {
-        TELL("warn %s is not checked for %s: %s",
+        TELL("warn could not check whether %s has the image %s: %s",
              *node != '\0' ? node : "each node",
              image->reference,
-             *fact(task, "error") != '\0' ? fact(task, "error") : "no task ran there");
+             *fact(task, "error") != '\0' ? fact(task, "error") : "the test task did not run");
     }
 }
 
@@ -229,8 +230,8 @@ compare_contents(struct image *image, const json_t *by_name)
     {
         if (same(fact(task, "state"), "Rejected") &&
             !probe_has(by_name, fact(task, "node"), "Rejected")) {
-            TELL("warn %s may have another image under the name %s than this manager. This gives "
-                 "all nodes the same: %s",
+            TELL("warn %s and this manager might have different images with the name %s. To give "
+                 "all nodes the same image, run: %s",
                  fact(task, "node"),
                  image->name,
                  me("update"));
@@ -265,7 +266,7 @@ check_mounts(const struct deployment *d, const char *service, const json_t *of_i
 
         if (names_contain("Rejected Failed", fact(task, "state")) &&
             names_contain(needing, address_of(node)) && !probe_has(of_image, node, "Rejected")) {
-            TELL("%s %s cannot start a task of %s. Swarm says: %s",
+            TELL("%s %s cannot start a task of %s. Swarm reports: %s",
                  will_start(d, service) ? "fault" : "warn",
                  node,
                  of_stack(service),

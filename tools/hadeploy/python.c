@@ -54,8 +54,8 @@ take_statement(struct python *p)
         } else {
             if (strncmp(p->at, "\xc2\xa0", 2) == 0 || strncmp(p->at, "\xe2\x80", 2) == 0 ||
                 strncmp(p->at, "\xe3\x80", 2) == 0) {
-                p->fault = "Python takes no typographic quote or no-break space here; allowed: "
-                           "plain ones";
+                p->fault = "Python does not accept a typographic quote or a no-break space here. "
+                           "Use plain quotes and spaces";
             }
             depth += (strchr("([{", *p->at) != NULL) - (strchr(")]}", *p->at) != NULL);
             take(p, 1, depth <= 0);

@@ -66,7 +66,9 @@ try_receivers(const char *urls)
         return false;
     }
     if (all.n == 0) {
-        (void)fputs("hawser: --notify: each line is empty or a comment\n", stderr);
+        (void)fputs(
+            "hawser: --notify: no URL was found, because every line is empty or a comment\n",
+            stderr);
         return false;
     }
     for (size_t i = 0; i < all.n; i++) {
@@ -91,7 +93,7 @@ try_receivers(const char *urls)
 
         run_curl(signer.curl, request_make(r, news, &context), &reply);
         if (reply_is_good(&reply, fault)) {
-            (void)printf("hawser: %s has taken a test message\n", r->name);
+            (void)printf("hawser: %s accepted a test notification\n", r->name);
         } else {
             (void)fprintf(stderr, "hawser: --notify: %s: %s\n", r->name, fault);
             has_all = false;

@@ -89,7 +89,7 @@ may_tell(bool is_fault)
     static unsigned counts[2] = {0};
 
     if (++counts[is_fault] == TOLD_MAX + 1) {
-        TELL("note only the first %d %s are shown", TOLD_MAX, is_fault ? "faults" : "notes");
+        TELL("note only the first %d %s are shown", TOLD_MAX, is_fault ? "errors" : "notes");
     }
     return counts[is_fault] <= TOLD_MAX;
 }

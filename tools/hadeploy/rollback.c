@@ -180,6 +180,9 @@ rollback_print_command(const struct deployment *d)
                                  is("gateway", "haproxy") ? " --gateway haproxy" : "",
                                  is_set("new_collations") ? " --new-collations" : "");
 
+    if (has_images) {
+        TELL("note if you need to roll back this deployment, run the command in the next line");
+    }
     TELL("complain hawser: %s: %s%s%s",
          has_images ? "the way back" : "note: after that, roll back with",
          variables,

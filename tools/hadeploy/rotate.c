@@ -94,13 +94,13 @@ keep_sites_in_step(const struct deployment *d, struct rotation *r)
         return;
     }
     if (!is_set("from") && !has_secret(d, r->to)) {
-        DIE("the other site needs the same %s secret; allowed: --from FILE, at both sites "
-            "(docs/guide/disaster-recovery.md)",
+        DIE("both sites need the same %s secret. Put the new value into a file, and use --from "
+            "FILE at both sites (docs/guide/disaster-recovery.md)",
             get("name"));
     }
     r->goes_one_step = true;
-    TELL(
-        "say note: make each step at both sites before the next one, first where writes are taken");
+    TELL("say note: complete each step at both sites before you start the next one. Begin with the "
+         "site that accepts writes");
 }
 
 static int
@@ -123,10 +123,10 @@ step_there(const struct rotation *r)
 static void
 deploy_step(const struct deployment *d, const struct rotation *r, int at)
 {
-    static const char *const MEANS[] = {"only the old one is valid",
-                                        "all accept the new one",
-                                        "all use the new one",
-                                        "the old one is dropped"};
+    static const char *const MEANS[] = {"only the old secret is valid",
+                                        "all services accept the new secret",
+                                        "all services use the new secret",
+                                        "the old secret is no longer accepted"};
 
     TELL("say %s secret, step %d of 3: %s", get("name"), at, MEANS[at]);
     STEP("enter_rotation_step", format("%d", at), r->secret->variable, used_at(r, at));
@@ -145,10 +145,11 @@ static void
 undo(const struct deployment *d, struct rotation *r)
 {
     if (!r->is_begun) {
-        DIE("no rotation is under way");
+        DIE("no rotation is in progress, so there is nothing to undo");
     }
     if (step_there(r) > 1 && !is("name", "superuser")) {
-        DIE("%s is in use already; finish with '%s', then rotate again",
+        DIE("%s is already in use, so the rotation cannot be undone. Finish it with '%s', then "
+            "rotate again",
             r->to,
             me(format("rotate %s", get("name"))));
     }
@@ -172,7 +173,7 @@ finish(const struct deployment *d, const struct rotation *r)
     if (has_secret(d, r->to)) {
         TELL("say continuing the rotation to %s%s",
              r->to,
-             is_set("from") ? ", which exists: --from is not read again" : "");
+             is_set("from") ? ", which already exists, so --from is not read again" : "");
     } else {
         STEP("create_secret", r->to, get("from"));
     }
@@ -184,12 +185,13 @@ finish(const struct deployment *d, const struct rotation *r)
         at = is("name", "superuser") ? LAST_STEP : at + 1;
         deploy_step(d, r, at);
         if (r->goes_one_step && at < LAST_STEP) {
-            TELL("say both generations are valid; repeat this command for the next step");
+            TELL("say the old and the new secret are both valid. For the next step, run this "
+                 "command again");
             return;
         }
     }
     STEP("remove", "config", of_stack("rotation"));
-    TELL("say the %s secret is %s now, and %s opens nothing; %s needs no change",
+    TELL("say the %s secret is %s now, and %s is no longer accepted; %s needs no change",
          get("name"),
          r->to,
          r->from,

@@ -116,7 +116,8 @@ secrets_check_running(const struct deployment *d)
         }
         if (has_secret(d, name)) {
             TELL("say note: %s: %s gets the secret %s instead of %s; if its value differs, old and "
-                 "new tasks do not work together, which '%s' avoids",
+                 "new tasks cannot work together during the update. To change the secret safely, "
+                 "use '%s'",
                  s->variable,
                  of_stack("database"),
                  name,
@@ -150,13 +151,15 @@ secrets_check(const struct deployment *d)
             }
         }
         if (*s->other != '\0' && !is("verb", "rotate")) {
-            TELL("say note: two generations of the %s secret stay valid until: %s",
+            TELL("say note: the old and the new %s secret both stay valid until you finish the "
+                 "rotation with: %s",
                  s->purpose,
                  me(format("rotate %s", s->purpose)));
         }
     }
     if (d->pcp_is_superuser) {
-        TELL("warn PCP_PASS_SECRET is the superuser's secret, so the gateways have that password");
+        TELL("warn PCP_PASS_SECRET is the superuser's secret, so the gateways have the superuser's "
+             "password");
     }
     if (*missing != '\0') {
         TELL("fault no such secret: %s; create the missing ones: %s, or one with your own "

@@ -93,9 +93,9 @@ status_refusal_of_number(const json_t *status)
 
     return number <= 0 || number >= recorded
                ? NULL
-               : format("HA_DECLARATION=%lld: the cluster has recorded %lld, so this file is "
-                        "outdated, and the primary stays %s; allowed: the newest file, or a higher "
-                        "number",
+               : format("HA_DECLARATION=%lld: the cluster already has the higher number %lld, so "
+                        "this file is outdated, and %s stays the primary. Deploy the newest file, "
+                        "or set a higher number",
                         number,
                         recorded,
                         picture_head(status));
@@ -158,8 +158,9 @@ tell_file(const json_t *status)
         const char *in_force = picture_text(status, format("declaration.%s", *key));
 
         if (*in_force != '\0' && !same(in_force, get_or_preset(name))) {
-            TELL("seen other_%s=%s=%s, but the cluster has %s. If that outlasts the update, a "
-                 "setting overrides the file: hactl settings unset %s",
+            TELL("seen other_%s=%s=%s, but the cluster uses %s. If that is still so after the "
+                 "update, a value from `hactl settings` overrides the file. To remove it, run: "
+                 "hactl settings unset %s",
                  *key,
                  name,
                  get_or_preset(name),
@@ -224,7 +225,8 @@ tell_primary(const json_t *status)
     TELL("seen why=%s", *why != '\0' && wanted != holder ? why : picture_text(wanted, "why"));
     if (picture_text(status, "cluster_id")[0] == 0 &&
         strcmp(picture_text(status, "notice.code"), "awaits_cluster") == 0) {
-        TELL("seen obstacle=the nodes are empty, and wait for the cluster that this stack has had");
+        TELL("seen obstacle=the nodes have no data, and are waiting for the cluster that this "
+             "stack had before");
     }
     if (wanted == NULL || picture_text(status, "cluster_id")[0] == 0) {
         return;
@@ -234,9 +236,9 @@ tell_primary(const json_t *status)
         TELL("seen is_moving=1");
     }
     if (!picture_bool(wanted, "is_fresh")) {
-        TELL("seen obstacle=it does not answer");
+        TELL("seen obstacle=its agent does not respond");
     } else if (picture_text(status, "raft.leader")[0] == 0) {
-        TELL("seen obstacle=the agents have no majority");
+        TELL("seen obstacle=a majority of the voting members is not reachable");
     } else if (wanted == holder) {
         if (is_founding(status)) {
             TELL("seen is_founder=1");
@@ -244,9 +246,10 @@ tell_primary(const json_t *status)
     } else if (picture_bool(status, "is_paused")) {
         TELL("seen obstacle=the cluster is paused");
     } else if (*head == '\0' && json_object_get(status, "at_risk_bytes") != NULL) {
-        TELL("seen obstacle=it may lack commits of the lost primary");
+        TELL("seen obstacle=it might not have all commits of the failed primary");
     } else if (*head == '\0' && !picture_bool(declared, "is_fresh")) {
-        TELL("seen obstacle=the declared primary is lost, and a repeated file starts no failover");
+        TELL("seen obstacle=the configured primary is unreachable, and deploying an unchanged file "
+             "does not start a failover");
     }
 }
 
@@ -291,8 +294,8 @@ tell_status(const json_t *status)
     tell_primary(status);
     if (json_object_get(status, "restore") != NULL) {
         TELL("seen progress=%s%s",
-             progress_text(holder, "clone_", progress) ? progress : "a backup is chosen",
-             picture_int(holder, "clone_percent") < 100 ? "" : "; its WAL is replayed");
+             progress_text(holder, "clone_", progress) ? progress : "choosing a backup",
+             picture_int(holder, "clone_percent") < 100 ? "" : "; replaying WAL");
     }
     json_array_foreach(members, i, item)
     {

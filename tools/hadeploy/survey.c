@@ -168,7 +168,7 @@ survey_ask(struct deployment *d)
     const char *stack = get_or("STACK", "hawser");
     const char *filter = format("--filter=label=" NAMESPACE "=%s", stack);
 
-    TELL("doing reading what the Swarm runs");
+    TELL("doing reading the state of the Swarm");
     d->all_services = ask_services(d, stack);
     d->swarm.nodes = ask_json(d, "nodes", WORDS("ask_objects", "node"));
     d->swarm.networks = ask_networks(d);

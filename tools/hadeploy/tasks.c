@@ -169,7 +169,7 @@ judge_member(const struct swarm *swarm, const char *role, const char *address)
                   format("docker node update --label-add %s=true %s", role, name));
     } else if (IS(p.live, "Status.State", "pending") && IS(p.ended[0], "Status.State", "running")) {
         /* That one has the ports until its hand-over and its checkpoint are done. */
-        set_cause(&a, ABSENCE_COMING, "the task before it is still stopping", "");
+        set_cause(&a, ABSENCE_COMING, "its previous task is still stopping", "");
     } else {
         judge_place(&a, &p);
     }

@@ -67,20 +67,23 @@ check_data(const struct image *image, const json_t *had, const json_t *wanted)
     const char *after = fact(wanted, "libraries");
 
     if (!matches(fact(wanted, "servers"), format("(^| )%s[^0-9]", fact(had, "data")))) {
-        TELL("fault %s=%s: the data are of PostgreSQL %s, which this image lacks; allowed: an "
-             "image with that major (docs/install/images.md). If the running stack has this tag, "
-             "build it again now: a task that restarts would not start. docs/guide/upgrades.md "
-             "describes the upgrade to another major",
+        TELL("fault %s=%s: your data needs PostgreSQL %s, which this image does not contain. Use "
+             "an image with that major version (docs/install/images.md). If the running stack uses "
+             "this tag, rebuild the image now, because a task that restarts could not start. To "
+             "upgrade to another major version, see docs/guide/upgrades.md",
              image->variable,
              image->name,
              fact(had, "data"));
     } else if (!same(before, after) && is_set("new_collations")) {
-        TELL("say note: %s becomes %s: after the update, type hactl reindex", before, after);
+        TELL("say note: the libraries that sort text change from %s to %s, so indexes can give "
+             "wrong results. After the update, run: hactl reindex",
+             before,
+             after);
     } else if (!same(before, after)) {
         TELL("fault %s=%s has %s, the running databases have %s: text may sort differently, and "
-             "indexes would give wrong answers. Keep the former Debian release; or stop all "
-             "writers, deploy with --new-collations, and then type hactl reindex "
-             "(docs/install/images.md)",
+             "indexes would give wrong answers. Use an image with the same Debian release as "
+             "before. Or stop all applications that write, deploy with --new-collations, then run "
+             "`hactl reindex` (docs/install/images.md)",
              image->variable,
              image->name,
              after,
@@ -116,8 +119,9 @@ check_arguments(const json_t *former, const json_t *had, const json_t *wanted, b
         }
     }
     if (*lacking != '\0') {
-        TELL("%s the new image lacks %s, which the databases have now. These release files would "
-             "have that: tools/make-release images%s. If nothing uses it, --force goes on",
+        TELL("%s the new image does not contain %s, which the current image has. To build release "
+             "files that include it, run: tools/make-release images%s. If nothing uses it, add "
+             "--force to continue",
              is_refused ? "fault" : "warn",
              lacking,
              build_arguments(former, had));
@@ -201,12 +205,12 @@ versions_name_left_behind(const struct deployment *d)
                             image_inspect(format("release.%s", image->kind), of_release))) {
             continue;
         }
-        const char *cure = format("This takes theirs: %s", me("update"));
+        const char *cure = format("To use the image of the release files, run: %s", me("update"));
 
         if (!image_is_of_a_release(image)) {
             cure = format(
-                "Build it again in a clone of this release, and then type %s: docker build "
-                "--no-cache --pull --target %s%s -t %s .%s",
+                "Rebuild the image, then run `%s`. To rebuild it, run this in a clone of this "
+                "release: docker build --no-cache --pull --target %s%s -t %s .%s",
                 me("update"),
                 image->kind,
                 build_arguments(image->local,
@@ -214,7 +218,7 @@ versions_name_left_behind(const struct deployment *d)
                 image->name,
                 image->is_of_registry ? format(" && docker push %s", image->name) : "");
         }
-        TELL("warn %s=%s is older than these release files, and gets NONE of their fixes. %s",
+        TELL("warn %s=%s is older than these release files, so it has NONE of their fixes. %s",
              image->variable,
              image->name,
              cure);
