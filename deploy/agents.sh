@@ -193,8 +193,8 @@ upgrade() {
     # A task that is replaced meanwhile would undo it.
     [ $# -eq 0 ] || contains --undo "$@" || wait_updated database running earlier
     id=$(member_here)
-    [ -n "$id" ] || die "no database or witness is running on this node. On a database node, run: docker exec -it" \
-        "\$(docker ps -qf name='/${STACK}_database\\.') $typed"
+    [ -n "$id" ] || die "no database or witness is running on this node. On a database node, run:" \
+        "docker exec -it \$(docker ps -qf name='/${STACK}_database\\.') $typed"
     if [ -t 0 ] && [ -t 1 ]; then terminal=(-it); doing ''; else doing "waiting for $typed"; fi
     docker exec "${terminal[@]}" "$id" hactl upgrade "$@" || exit
     ! contains --finish "$@" ||

@@ -126,8 +126,10 @@ renew_password() {
     for name in $(services_of_mounts "$mounts"); do
         [ "$name" = "${STACK}_pgpool" ] || replace_mounts "$name" "$mounts" "${copy[url]}" "${copy[password]}"
     done
-    for name in $old; do remove secret "$name" ||
-        die "the secret $name, which has the old password, could not be removed. Run this command again"; done
+    for name in $old; do
+        remove secret "$name" ||
+            die "the secret $name, which has the old password, could not be removed. Run this command again"
+    done
     for name in url password; do create_secret_of "$name" "$@"; done
     docker secret rm "${copy[@]}" >/dev/null 2>&1 || true # those in use stay
     say "$1 has a new password, and open connections are not closed. To print the password for other clients, run:" \

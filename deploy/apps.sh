@@ -54,16 +54,16 @@ create_role_and_database() {
     limit=$(as_superuser "SELECT rolconnlimit FROM pg_catalog.pg_roles WHERE rolname = '$1'")
     [[ $limit != [0-9]* ]] ||
         say "the role $1 is limited to $limit connections, so that it cannot use up the connections of other" \
-            "applications. To change the limit, run this with another number: hactl query --pinned -c 'ALTER ROLE" \
-            "\"$1\" CONNECTION LIMIT $limit'"
+            "applications. To change the limit, run this with another number:" \
+            "hactl query --pinned -c 'ALTER ROLE \"$1\" CONNECTION LIMIT $limit'"
     has=$(has_database "$1")
     [ "$has" != 0 ] || as_superuser "CREATE DATABASE \"$1\" OWNER \"$1\"" >/dev/null
     # Other applications stay out. Rights that somebody has set since stay as they are.
     has=$(as_superuser "SELECT count(datacl) FROM pg_catalog.pg_database WHERE datname = '$1'")
     [ "$has" != 0 ] || as_superuser "REVOKE ALL ON DATABASE \"$1\" FROM PUBLIC" >/dev/null
     ! hactl_in_session hba </dev/null 2>/dev/null | grep -w reject >/dev/null ||
-        warn "your access rules (pg_hba.conf) reject some clients. If they reject this role, run: hactl hba insert 1" \
-            "'host \"$1\" \"$1\" all scram-sha-256'"
+        warn "your access rules (pg_hba.conf) reject some clients. If they reject this role, run:" \
+            "hactl hba insert 1 'host \"$1\" \"$1\" all scram-sha-256'"
 }
 
 # $1: the application; then more options.

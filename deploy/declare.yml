@@ -1,5 +1,6 @@
-# Declares members, primary and the labels' tags. Part of the stack, with stack.yml. Swarm runs a job at each
-# deployment that contains it, changed or not; deploy/hawser omits it if the declaration is unchanged.
+# A job that sends the member list, the chosen primary and the tags from node labels to the cluster. It is
+# deployed together with stack.yml. Swarm runs a job at each deployment that contains it, so deploy/hawser
+# omits the job if these values are unchanged.
 # It runs on every node of the cluster, because Swarm regards a node that lost power as alive for a
 # while, and a single task might be waiting there; repeating a declaration changes nothing. If `docker`
 # is too old for this mode ("Unknown mode: global-job"), deploy/hawser creates the service separately.
@@ -20,7 +21,7 @@ services:
       HACTL_PLANNED: ${HACTL_PLANNED:-}
       HACTL_CONSENT_UNTIL: ${HACTL_CONSENT_UNTIL:-}
       HA_OPERATOR_SECRET_FILE: /run/secrets/operator_secret
-    # For root alone: PostgreSQL's user, and so SQL, must not read them. Docker's default is 0444.
+    # Only root may read these secrets, so that SQL cannot read them. Docker's default is 0444.
     secrets:
       - {source: operator_secret, target: operator_secret, mode: 0400}
     cap_drop: [ALL]
@@ -28,7 +29,7 @@ services:
     healthcheck: {disable: true}
     deploy:
       mode: global-job
-      # By this deploy/hawser recognizes an unchanged declaration.
+      # deploy/hawser uses this to detect that the values are unchanged.
       labels: {hawser.words: "${DECLARE_SUM:-}", hawser.stack: "2"}
       placement:
         constraints: ["node.labels.database != false"]

@@ -28,8 +28,8 @@ prove_backups() {
         ! said=$(as_operator "${job[@]}" 2>&1) || continue
         see_status || true
         [ -n "${seen[backups.job.kind]:-}${seen[backups.drill.last_good]:-}" ] ||
-            die "the first backup or its test restore failed: $said"$'\n'"The database is running, but you might not" \
-                "be able to restore it."$'\n'"Fix the cause, then run: $(me deploy --wait)"
+            die "the first backup or its test restore failed: $said"$'\n'"The database is running, but you might" \
+                "not be able to restore it."$'\n'"Fix the cause, then run: $(me deploy --wait)"
     done
     doing "finishing the deployment"
     say "a backup was created, and its test restore succeeded"

@@ -51,8 +51,8 @@ try_ssh() {
             "copy the files to that node yourself, load the images with docker load, and give them the same tags as" \
             "on this machine"
     elif [ "$status" -ne 0 ]; then
-        echo -n "the SSH user cannot use Docker on $1 ($said). Add that user to the group docker, or add --ssh-user" \
-            "root"
+        echo -n "the SSH user cannot use Docker on $1 ($said). Add that user to the group docker, or add" \
+            "--ssh-user root"
     fi
     return "$status"
 }

@@ -41,7 +41,8 @@ ask_for_repository() {
         ask_user s3_region "Region of the bucket (such as eu-central-1):" "--s3-region NAME"
         [[ ${option[s3_endpoint]}${option[s3_region]} =~ ^[][A-Za-z0-9_.:/-]*$ ]] ||
             die "--s3-endpoint, --s3-region: invalid characters. Specify a host name and a region name"
-        ask_user backup_key "Path of a file with the access key ID in line 1 and the secret key in line 2: --backup-key FILE"
+        ask_user backup_key "Path of a file with the access key ID in line 1 and the secret key in line 2:" \
+            "--backup-key FILE"
         ;;
     *) die "--backup: the value must be $places" ;;
     esac

@@ -1,4 +1,4 @@
-# postgres_exporter on every database node, for what PostgreSQL itself counts: docs/guide/monitoring.md.
+# Runs postgres_exporter on every database node, for PostgreSQL's own statistics. See docs/guide/monitoring.md.
 #
 # It is a separate stack, so that deploying or removing it never touches a database:
 #   docker stack deploy -c deploy/monitoring.yml monitoring
@@ -13,7 +13,7 @@ services:
       DATA_SOURCE_PASS_FILE: /run/secrets/monitor_pass
     secrets:
       - {source: monitor_pass, target: monitor_pass, uid: "65534", mode: 0400}
-    # In the node's own network it finds that node's server, and listens on port 9187.
+    # In the host network, the exporter connects to that node's PostgreSQL, and listens on port 9187.
     networks: [node]
     cap_drop: [ALL]
     read_only: true

@@ -1,7 +1,7 @@
-# Certificates of a company's own PKI, from a directory of each node; deploy/hawser adds this file
-# when HA_TLS_DIR is set, without the services that the stack does not have. docs/guide/security.md
+# Mounts certificates from your own PKI from a directory on each node. deploy/hawser adds this file when
+# HA_TLS_DIR is set, and skips the services that the stack does not have. See docs/guide/security.md.
 #
-# They are no Docker secrets: those are the same on all nodes, and a new one restarts the task.
+# Docker secrets are not used, because a secret is the same on all nodes, and changing it restarts the task.
 version: "3.8"
 
 x-node: &node

@@ -5,7 +5,7 @@ version: "3.8"
 services:
   pgbouncer:
     image: ${HAWSER_PGBOUNCER_IMAGE:-hawser-pgbouncer}
-    # By these names the gateways pass cancel requests to each other.
+    # The gateways use these names to forward cancel requests to each other.
     hostname: "pgbouncer-{{.Task.Slot}}"
     environment:
       # tools/dev/variables makes this from agent/config/variables.def.
@@ -36,7 +36,7 @@ services:
     cap_drop: [ALL]
     cap_add: [CHOWN, DAC_OVERRIDE, KILL, SETGID, SETUID, SYS_PTRACE]
     read_only: true
-    # The key and the login stay off the disk.
+    # Keeps the TLS key and the login credentials off the disk.
     volumes:
       - {type: tmpfs, target: /run/hapool, tmpfs: {size: 4194304}}
     ports:
@@ -46,7 +46,7 @@ services:
       - target: ${PGBOUNCER_READ_PORT:-6433}
         published: ${PGBOUNCER_READ_PORT:-6433}
         mode: ${PGBOUNCER_PUBLISH_MODE:-ingress}
-    # Twice the longest PGBOUNCER_DRAIN_MS must fit.
+    # Must be longer than twice the largest allowed PGBOUNCER_DRAIN_MS.
     stop_grace_period: 130s
     deploy:
       replicas: ${PGBOUNCER_REPLICAS:-2}

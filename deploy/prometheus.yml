@@ -9,14 +9,14 @@ global:
 
 rule_files: [alerts.yml]
 
-# Prometheus tells nobody by itself. Put the address of your Alertmanager here.
+# Prometheus needs an Alertmanager to send notifications. Put the address of your Alertmanager here.
 alerting:
   alertmanagers:
     - static_configs:
         - targets: ["localhost:9093"]
 
 scrape_configs:
-  # The agents. Their metrics bring the label scope with them.
+  # The agents. Their metrics already have the label `scope`.
   - job_name: hawser
     static_configs:
       - targets: ["192.0.2.11:8008", "192.0.2.12:8008", "192.0.2.13:8008"]

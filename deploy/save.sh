@@ -183,8 +183,11 @@ prepare_restore_from_file() {
     option[from]=$(peek HA_BACKUP) option[saved_cluster]=$(<"$saved/cluster")
     need_manager
     [ -d "$folder" ] || mkdir -m 700 "$folder"
-    if has_own_file; then say "${option[env_file]} already exists, and is kept" \
-        "unchanged"; else restore_file "$folder"; fi
+    if has_own_file; then
+        say "${option[env_file]} already exists, and is kept unchanged"
+    else
+        restore_file "$folder"
+    fi
     read_files
     saved_settings=$folder/settings-${option[cluster]:-${option[saved_cluster]}}
     saved_settings+=-$(sha256sum <"$saved/settings" | cut -c 1-8)

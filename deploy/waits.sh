@@ -126,8 +126,8 @@ wait_for_gateways() {
         until [[ $(docker service ls --filter "name=${STACK}_$name" --format '{{.Replicas}}') =~ ^([0-9]+)/([0-9]+) &&
             ${BASH_REMATCH[1]} -gt 0 && ${BASH_REMATCH[1]} = "${BASH_REMATCH[2]}" ]]; do
             if [ "$SECONDS" -ge "$until" ]; then
-                say "note: some gateways are not running yet. To see why, run: docker service ps --no-trunc" \
-                    "${STACK}_$name"
+                say "note: some gateways are not running yet. To see why, run:" \
+                    "docker service ps --no-trunc ${STACK}_$name"
                 return
             fi
             meanwhile 0.5
@@ -222,7 +222,8 @@ wait_for_primary() {
     while see_status || true; learn_cluster
         [ "${seen[head]} ${seen[declaration.primary]}" != "$PRIMARY_IP $PRIMARY_IP" ]; do
         [[ $1 != any || -z ${seen[head]} ]] || return 0
-        [[ -z ${seen[notice.command]} || -n ${seen[head]} ]] || give_up_primary "$2" "the members' addresses have changed"
+        [[ -z ${seen[notice.command]} || -n ${seen[head]} ]] ||
+            give_up_primary "$2" "the members' addresses have changed"
         [[ -n ${option[wait]} || -z ${seen[may_take_hours]} ]] || return 0
         why=${seen[obstacle]:-${seen[why]:-no agent reports a reason}}
         [ -n "${seen[cluster_id]}" ] || why=${seen[obstacle]:-the cluster does not respond yet}

@@ -51,7 +51,7 @@ static const struct {
     {"HA_LOCAL_AUTH", WORD, "trust,*", NULL, "allows local logins without a password"},
     {"HA_GATEWAY_LOGINS", WORD, "lenient,strict", NULL, "weakens logins at the gateways"},
     {"HA_HTTP_TLS", WORD, "optional,required", NULL, "allows HTTP requests without TLS"},
-    {"HA_HTTP_CLIENT_CERT", WORD, "optional,required", NULL, "stops requiring HTTP client certificates"},
+    {"HA_HTTP_CLIENT_CERT", WORD, "optional,required", NULL, "makes HTTP client certs optional"},
     {"HA_HTTP_NETWORKS", GONE, NULL, NULL, "allows HTTP requests from any address"},
     {"HA_SOURCE_SSLMODE", WORD, "disable,require,*", NULL, "weakens TLS to the other site"},
     {"HA_TLS_CA_FILE", GONE, NULL, NULL, "stops using your own certificates"},

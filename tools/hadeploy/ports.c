@@ -55,7 +55,7 @@ yields(const char *name, const char *to)
         return false;
     }
     TELL("note %s already uses port 6434, so PgBouncer has no port for session pooling. To choose "
-         "another port, set " SESSION "",
+         "another port, set " SESSION,
          to);
     set(SESSION, "0");
     return true;
