@@ -129,7 +129,7 @@ check_status(const json_t *stanza, struct err *err)
     }
     return err_set(err,
                    HA_ENOTFOUND,
-                   "the repository is not readable, or lacks this cluster: %.*s",
+                   "the backup repository cannot be read, or has no backups of this cluster: %.*s",
                    (int)strcspn(why, "\n"),
                    why);
 }
@@ -150,9 +150,13 @@ find_stanza(const json_t *all, const char *cluster, struct err *err)
         (void)snprintf(names + len, sizeof names - len, " %.20s", name);
     }
     if (names[0] == '\0') {
-        (void)err_set(err, HA_ENOTFOUND, "the repository is empty");
+        (void)err_set(err, HA_ENOTFOUND, "the backup repository is empty");
     } else {
-        (void)err_set(err, HA_ENOTFOUND, "set HA_RESTORE_CLUSTER to one of:%s", names);
+        (void)err_set(
+            err,
+            HA_ENOTFOUND,
+            "choose the cluster to restore by setting HA_RESTORE_CLUSTER to one of these IDs:%s",
+            names);
     }
     return NULL;
 }
@@ -246,8 +250,7 @@ catalog_read_backups(struct catalog *c, const char *info, const char *cluster, s
         c->n_backups += read_backup(stanza, json_array_get(backups, i), &c->backups[c->n_backups]);
     }
     json_decref(all);
-    return rc != HA_ECORRUPT ? rc
-                             : err_set(err, rc, "pgbackrest info: its output is not understood");
+    return rc != HA_ECORRUPT ? rc : err_set(err, rc, "cannot parse the output of pgbackrest info");
 }
 
 /* ---- the archive ---- */

@@ -56,15 +56,15 @@ const char *
 cause_text(enum cause cause)
 {
     static const char *const TEXTS[] = {
-        [CAUSE_UNKNOWN] = "fails: ",
-        [CAUSE_FULL] = "is full, or over its quota",
-        [CAUSE_NO_NAME] = "has a host name that is not found",
-        [CAUSE_OFF] = "is off, or cannot be reached",
-        [CAUSE_LOGIN] = "refuses the key",
-        [CAUSE_HUNG_UP] = "has closed the connection",
+        [CAUSE_UNKNOWN] = "returned an error: ",
+        [CAUSE_FULL] = "is full, or has reached its quota",
+        [CAUSE_NO_NAME] = "has a host name that cannot be resolved",
+        [CAUSE_OFF] = "is down or unreachable",
+        [CAUSE_LOGIN] = "rejected the login; check the SSH key or the access key",
+        [CAUSE_HUNG_UP] = "closed the connection",
         [CAUSE_NO_RIGHTS] = "denies access, or is read-only",
-        [CAUSE_EMPTY] = "lacks this cluster's files, or is not mounted",
-        [CAUSE_NO_WAL] = "has not got the newest WAL in time",
+        [CAUSE_EMPTY] = "does not contain this cluster's files, or is not mounted",
+        [CAUSE_NO_WAL] = "did not receive the newest WAL in time",
     };
 
     return TEXTS[cause];

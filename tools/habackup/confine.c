@@ -49,7 +49,8 @@ int
 confine_allow(struct confine *c, const char *dir, struct err *err)
 {
     if (c->n_dirs == CONFINE_DIRS_MAX) {
-        return err_set(err, HA_EREFUSED, "a restore writes to %d directories", CONFINE_DIRS_MAX);
+        return err_set(
+            err, HA_EREFUSED, "a restore can write to at most %d directories", CONFINE_DIRS_MAX);
     }
     (void)snprintf(c->dirs[c->n_dirs++], sizeof c->dirs[0], "%s", dir);
     return HA_OK;
@@ -128,9 +129,10 @@ confine_self(const struct confine *c, struct err *err)
     if (confine_has_landlock()) {
         return restrict_writes(c, err);
     }
-    return is_safe ? HA_OK
-                   : err_set(err,
-                             HA_EREFUSED,
-                             "this kernel has neither Landlock nor seccomp, so nothing would keep "
-                             "replay from writing to live data");
+    return is_safe
+               ? HA_OK
+               : err_set(err,
+                         HA_EREFUSED,
+                         "the restore was refused because this kernel has neither Landlock nor "
+                         "seccomp. Without one of them, replaying WAL could overwrite live data");
 }

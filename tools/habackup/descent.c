@@ -85,7 +85,7 @@ descent_mention(const struct descent *d, struct err *said)
         timestamp_format(d->until_s, until);
         (void)snprintf(said->text + len,
                        sizeof said->text - len,
-                       "; cluster %s has the same origin, and data until %s",
+                       "; cluster %s comes from the same original database, and has data until %s",
                        d->cluster,
                        until);
     }

@@ -25,7 +25,10 @@ read_summary(const struct task *task, struct err *err)
     json_t *summary = cases_read(task, task->arguments[0], "summary");
 
     if (summary == NULL) {
-        (void)err_set(err, HA_ENOTFOUND, "there is no case %s here", task->arguments[0]);
+        (void)err_set(err,
+                      HA_ENOTFOUND,
+                      "this member has no case %s; to list the cases, run: hactl diverged",
+                      task->arguments[0]);
     }
     return summary;
 }
@@ -150,7 +153,7 @@ diverged_discard(const struct task *task, struct err *said)
     }
     cases_remove(task, id);
     cases_remove(&waiting, id);
-    return err_set(said, HA_OK, "case %s is discarded", id);
+    return err_set(said, HA_OK, "case %s was discarded", id);
 }
 
 /* ---- open ---- */
@@ -171,12 +174,13 @@ diverged_open(const struct task *task, struct err *said)
     r.read_timeline = (uint32_t)cases_number(summary, "timeline");
     const bool is_saved = json_is_true(json_object_get(summary, "is_saved"));
     const char *why = cases_text(summary, is_saved ? "why_no_data" : "obstacle");
-    const int rc = is_saved && r.major != 0 ? recovery_read(&r, said)
-                                            : err_set(said,
-                                                      HA_ENOTFOUND,
-                                                      "case %s has no data directory: %s",
-                                                      task->arguments[0],
-                                                      why[0] != '\0' ? why : "only WAL was kept");
+    const int rc = is_saved && r.major != 0
+                       ? recovery_read(&r, said)
+                       : err_set(said,
+                                 HA_ENOTFOUND,
+                                 "case %s has no data directory: %s",
+                                 task->arguments[0],
+                                 why[0] != '\0' ? why : "only its WAL was saved");
 
     json_decref(summary);
     return rc == HA_OK ? reading_serve(&r, 0, said) : rc;

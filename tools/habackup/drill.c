@@ -38,9 +38,12 @@ ask_own_question(const struct recovery *r, struct err *err)
     as_reader.is_unprivileged = true;
     /* Neither answer nor error is shown: the status is open, and the data are not. */
     if (rc == HA_OK && recovery_ask(&as_reader, task.database, task.sql, &answer, err) != HA_OK) {
-        rc = err_set(err, HA_EFAILED, "HA_BACKUP_DRILL_SQL fails: see that node's log");
+        rc = err_set(
+            err,
+            HA_EFAILED,
+            "the check query in HA_BACKUP_DRILL_SQL failed; the error is in that member's log");
     } else if (rc == HA_OK && strcmp(answer, "t") != 0) {
-        rc = err_set(err, HA_EFAILED, "HA_BACKUP_DRILL_SQL does not return true");
+        rc = err_set(err, HA_EFAILED, "the check query in HA_BACKUP_DRILL_SQL did not return true");
     }
     free(answer);
     return rc;
@@ -110,14 +113,13 @@ verify_instead(const struct task *task, const struct databases *all, size_t firs
         (void)snprintf(
             names + len, sizeof names - len, "%s%s", len == 0 ? "" : ", ", all->at[i].name);
     }
-    return err_set(
-        said,
-        HA_ENOSPC,
-        "%s; all checksums in the repository match, but %zu of %zu databases were not restored: %s",
-        why.text,
-        all->n - first,
-        all->n,
-        names);
+    return err_set(said,
+                   HA_ENOSPC,
+                   "%s; all backup checksums match, but %zu of %zu databases were not restored: %s",
+                   why.text,
+                   all->n - first,
+                   all->n,
+                   names);
 }
 
 int
@@ -153,5 +155,5 @@ drill_run(const struct task *task, struct err *said)
     } while (n_passed < p.databases.n);
     const struct err last = *said;
 
-    return n_turns == 1 ? HA_OK : err_set(said, HA_OK, "%s, in %u turns", last.text, n_turns);
+    return n_turns == 1 ? HA_OK : err_set(said, HA_OK, "%s, in %u batches", last.text, n_turns);
 }

@@ -109,7 +109,8 @@ dump(struct keeping *k, const char *dir, uint64_t from_lsn, uint64_t to_lsn, str
     lsn_format(to_lsn, to);
     const int status = process_each_line(argv, on_line, k);
 
-    return status <= 1 ? HA_OK : err_set(err, HA_EFAILED, "%s ended with %d", program, status);
+    return status <= 1 ? HA_OK
+                       : err_set(err, HA_EFAILED, "%s exited with status %d", program, status);
 }
 
 /* After the last record that can be read it goes on with the next segment: what it finds there
@@ -264,11 +265,18 @@ check_room(struct keeping *k, struct err *err)
     const uint64_t needed = 2 * (k->wal_bytes + k->data_bytes);
 
     if (wal_bytes > strtoull(k->task->limit, NULL, 10)) {
-        return err_set(err, HA_ENOSPC, "HA_DIVERGED_MAX is below %llu MB", MB(wal_bytes));
+        return err_set(err,
+                       HA_ENOSPC,
+                       "saving the diverged commits needs HA_DIVERGED_MAX to be at least %llu MB",
+                       MB(wal_bytes));
     }
     return room.free_bytes >= needed
                ? HA_OK
-               : err_set(err, HA_ENOSPC, "HA_STATE_DIR needs %llu MB free", MB(needed));
+               : err_set(
+                     err,
+                     HA_ENOSPC,
+                     "saving the diverged commits needs %llu MB of free disk space in HA_STATE_DIR",
+                     MB(needed));
 }
 
 /*
@@ -287,21 +295,23 @@ check_spare_room(const struct keeping *k, struct err *err)
         return err->code;
     }
     if (k->is_urgent && bytes > URGENT_BYTES) {
-        return err_set(
-            err, HA_EREFUSED, "commits would have waited for a copy of %llu MB", MB(bytes));
+        return err_set(err,
+                       HA_EREFUSED,
+                       "copying %llu MB would have kept the cluster's commits waiting",
+                       MB(bytes));
     }
     const bool has_grown = pg_lsn_parse(k->task->lsn, &source_lsn) && source_lsn > k->fork.lsn;
     const uint64_t for_rejoin = SPARE_BYTES + (has_grown ? 2 * (source_lsn - k->fork.lsn) : 0);
     const uint64_t for_others = 2 * (room.data_bytes + bytes);
     const uint64_t needed = bytes + (for_rejoin > for_others ? for_rejoin : for_others);
 
-    return room.free_bytes >= needed
-               ? HA_OK
-               : err_set(err,
-                         HA_ENOSPC,
-                         "a copy needed %llu MB free in HA_STATE_DIR, which had %llu MB",
-                         MB(needed),
-                         MB(room.free_bytes));
+    return room.free_bytes >= needed ? HA_OK
+                                     : err_set(err,
+                                               HA_ENOSPC,
+                                               "a copy needed %llu MB of free disk space in "
+                                               "HA_STATE_DIR, but only %llu MB were free",
+                                               MB(needed),
+                                               MB(room.free_bytes));
 }
 
 static void
@@ -337,9 +347,11 @@ add_data(struct keeping *k)
 
     (void)cases_path(k->task, k->id, "data", dir);
     if (!k->wants_data) {
-        (void)err_set(&k->why_no_data, HA_EREFUSED, "that needs HA_DIVERGED=data or auto");
+        (void)err_set(
+            &k->why_no_data, HA_EREFUSED, "the data is copied only with HA_DIVERGED=data or auto");
     } else if (was_nobody_told(k)) {
-        (void)err_set(&k->why_no_data, HA_EREFUSED, "no client was told of these commits");
+        (void)err_set(
+            &k->why_no_data, HA_EREFUSED, "no client received a confirmation of these commits");
     } else if (check_spare_room(k, &k->why_no_data) != HA_OK ||
                copy_data(k->task->pgdata, dir, &k->data_bytes, &k->why_no_data) != HA_OK) {
         remove_part(k, "data");
@@ -432,10 +444,18 @@ list_unsaved(const struct keeping *k, const struct err *why, bool is_new, struct
         elsewhere.task = &waiting;
         (void)mkdir(cases_path(&waiting, k->id, "", path), 0700);
         if (write_files(&elsewhere, why->text, is_new, NULL) != HA_OK) {
-            return err_set(said, why->code, "%s, to keep diverged commits", why->text);
+            return err_set(said,
+                           why->code,
+                           "cannot save the commits that the cluster does not have: %s",
+                           why->text);
         }
     }
-    return err_set(said, why->code, "%s; or: hactl diverged discard %s", why->text, k->id);
+    return err_set(
+        said,
+        why->code,
+        "%s. Fix that, or discard those commits permanently with: hactl diverged discard %s",
+        why->text,
+        k->id);
 }
 
 static int
@@ -454,7 +474,8 @@ save(struct keeping *k, struct err *said)
         if (!is_saved) {
             cases_remove(k->task, k->id); /* an attempt that ran meanwhile has listed it again */
         }
-        return err_set(said, HA_OK, "case %s is %s", k->id, is_saved ? "kept" : "discarded");
+        return err_set(
+            said, HA_OK, "case %s was already %s", k->id, is_saved ? "saved" : "discarded");
     }
     add_earlier_changes(k);
     remove_copies(k);
@@ -470,8 +491,12 @@ save(struct keeping *k, struct err *said)
         return list_unsaved(k, &why, is_new, said);
     }
     cases_remove(&waiting, k->id);
-    return err_set(
-        said, HA_OK, "%llu commits are kept as case %s", (unsigned long long)k->commits.n, k->id);
+    return err_set(said,
+                   HA_OK,
+                   "saved %llu commits that the cluster does not have, as case %s; to see them, "
+                   "run: hactl diverged",
+                   (unsigned long long)k->commits.n,
+                   k->id);
 }
 
 int
@@ -489,7 +514,7 @@ keep_diverged(const struct task *task, struct err *said)
                                                         : HA_OK;
 
     if (rc == HA_OK && !pg_lsn_parse(task->arguments[2], &seen_lsn)) {
-        rc = err_set(said, HA_EINVAL, "%s is no position in the WAL", task->arguments[2]);
+        rc = err_set(said, HA_EINVAL, "%s is not a valid WAL position (LSN)", task->arguments[2]);
     }
     most_lsn = seen_lsn < most_lsn ? seen_lsn : most_lsn;
     rc = rc == HA_OK ? fork_find(task, most_lsn, &k.fork, said) : rc;
@@ -502,7 +527,10 @@ keep_diverged(const struct task *task, struct err *said)
         (void)snprintf(k.id, sizeof k.id, "%08x", crc32c(k.commits.digest, place, sizeof place));
         rc = save(&k, said);
     } else if (rc == HA_OK) {
-        (void)err_set(said, HA_OK, "these data have no commit that the cluster lacks");
+        (void)err_set(said,
+                      HA_OK,
+                      "nothing needs to be saved, because this member has no commits that the "
+                      "cluster is missing");
     }
     commits_free(&k.commits);
     free(k.fork.segments);

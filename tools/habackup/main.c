@@ -188,10 +188,11 @@ main(int argc, char **argv)
     const struct verb *verb = parse(argc, argv, &task);
 
     if (verb == NULL) {
-        (void)fputs("usage: habackup --repository=REPOSITORY [--cluster=ID] list\n"
-                    "       habackup --repository=REPOSITORY --cluster=ID archive-get NAME PATH\n"
-                    "All other uses are the agent's: see hactl backups --help.\n",
-                    stderr);
+        (void)fputs(
+            "usage: habackup --repository=REPOSITORY [--cluster=ID] list\n"
+            "       habackup --repository=REPOSITORY --cluster=ID archive-get NAME PATH\n"
+            "The other commands are internal. To manage backups, see hactl backups --help.\n",
+            stderr);
         return EXIT_USAGE;
     }
     (void)umask(077);

@@ -43,7 +43,11 @@ read_target(const char *text, struct plan *p, struct err *err)
                    text,
                    fraction + (n_digits > 0 ? n_digits + 1 : 0));
     if (timestamp_parse(whole, &p->target.before_s) != TIMESTAMP_ZONED) {
-        return err_set(err, HA_EINVAL, "%.60s: allowed: latest, an LSN, a time with a zone", text);
+        return err_set(
+            err,
+            HA_EINVAL,
+            "%.60s: invalid restore target; allowed: latest, an LSN, or a time with a time zone",
+            text);
     }
     p->target_us = 0;
     for (int i = 1; i <= 6; i++) {
@@ -75,13 +79,14 @@ check_major(const struct task *task, const struct catalog_backup *backup, struct
     const unsigned long major = strtoul(text + strcspn(text, "0123456789"), NULL, 10);
 
     free(text);
-    return major == backup->major ? HA_OK
-                                  : err_set(err,
-                                            HA_EVERSION,
-                                            "backup %s needs PostgreSQL %u, and this is %lu",
-                                            backup->label,
-                                            backup->major,
-                                            major);
+    return major == backup->major
+               ? HA_OK
+               : err_set(err,
+                         HA_EVERSION,
+                         "backup %s needs PostgreSQL %u, but this machine has PostgreSQL %lu",
+                         backup->label,
+                         backup->major,
+                         major);
 }
 
 /* Backups from before a major upgrade cannot be opened. */
@@ -99,7 +104,7 @@ refuse_outside(const struct catalog *c, struct err *err)
     timestamp_format((int64_t)time(NULL), to);
     return err_set(err,
                    HA_ENOTFOUND,
-                   "no backup leads to that time; the backups reach from %s to now, %s",
+                   "that time cannot be restored; the backups cover the time from %s to now (%s)",
                    from,
                    to);
 }
@@ -120,7 +125,11 @@ refuse_too_early(const struct plan *p, struct err *err)
     timestamp_format(c->backups[0].stop_s + 1, at);
     lsn_format(c->backups[0].stop_lsn, lsn);
     return err_set(
-        err, HA_ENOTFOUND, "no backup leads to the target; the oldest ends at %s, %s", at, lsn);
+        err,
+        HA_ENOTFOUND,
+        "no backup can be restored to that target; the oldest backup ends at %s (LSN %s)",
+        at,
+        lsn);
 }
 
 /* The archive may not have the history of a new timeline yet. */
@@ -238,8 +247,8 @@ plan_refuse_hole(const struct plan *p, struct err *err)
     lsn_format(p->walk.end_lsn, lsn);
     return err_set(err,
                    HA_ENOTFOUND,
-                   "the archive %s %s; allowed: a target before %s",
-                   p->walk.has_hole ? "lacks" : "ends before",
+                   "the WAL archive %s the file %s, so choose a target before LSN %s",
+                   p->walk.has_hole ? "is missing" : "ends before",
                    p->walk.missing,
                    lsn);
 }

@@ -169,7 +169,7 @@ process_finish(struct process *p, char **out, struct err *err)
     pass_on(errors);
     last_cause = p->status != 0 ? cause_of(line) : CAUSE_UNKNOWN;
     if (p->status != 0 && line[0] == '\0') {
-        rc = err_set(err, HA_EFAILED, "%s ended with %d", p->name, p->status);
+        rc = err_set(err, HA_EFAILED, "%s exited with status %d", p->name, p->status);
     } else if (p->status != 0) {
         const size_t len = strcspn(line, "\n");
         /* pgBackRest has the reason of each repository below a heading. */

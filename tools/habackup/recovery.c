@@ -375,15 +375,15 @@ admit_tablespace(struct recovery *r, const char *location, struct err *err)
     if (r->is_disposable || r->task->conninfo[0] != '\0') {
         return err_set(err,
                        HA_EREFUSED,
-                       "the tablespace in %s is younger than the backup, and cannot be replayed "
-                       "here; run `hactl backup` first",
+                       "the tablespace in %s was created after the backup, so it cannot be "
+                       "restored here. Run `hactl backup`, then try again",
                        location);
     }
     if (!confine_has_landlock()) {
         return err_set(err,
                        HA_EREFUSED,
-                       "the WAL makes a tablespace in %s; that needs a kernel with Landlock, or an "
-                       "earlier target",
+                       "restoring to this target creates a tablespace in %s, which needs a kernel "
+                       "with Landlock. Use such a kernel, or choose an earlier target",
                        location);
     }
     return tablespace_claim(location, r->major, r->confine, err);
@@ -436,7 +436,7 @@ recovery_run(struct recovery *r, struct err *err)
         }
     }
     while (tablespace_stray(r->data, r->confine, true, location)) {
-        (void)fprintf(stderr, "the link to %s is removed\n", location);
+        (void)fprintf(stderr, "removed the link to %s\n", location);
     }
     remove_spool(r);
     return rc == HA_OK ? rc : err->code;

@@ -138,11 +138,12 @@ repository_explain(struct err *said)
 
     if (at != NULL && strstr(at, "] and configured fingerprint") != NULL &&
         sftp_show_pin(at + strlen(HOST), pin)) {
-        (void)err_set(said,
-                      said->code,
-                      "the SFTP server is not the pinned one: its host key is %s; pin that only "
-                      "if ssh-keygen -l prints it on the server itself",
-                      pin);
+        (void)err_set(
+            said,
+            said->code,
+            "the SFTP server's host key differs from the configured fingerprint. The server "
+            "presented %s; accept that key only if ssh-keygen -l prints it on the server itself",
+            pin);
     }
 }
 
@@ -228,10 +229,11 @@ repository_set_retention(const char *keep, struct err *err)
         option_set(name_of(chosen, "RETENTION_FULL_TYPE", name), is_days ? "time" : "count");
     } else if (chosen == 1 && keep[0] != '\0' &&
                (strtoul(own, NULL, 10) != n || is_own_days != is_days)) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "the backup was made, but none expires: HA_BACKUP_KEEP and "
-                       "PGBACKREST_REPO1_RETENTION_FULL differ; remove one");
+        return err_set(
+            err,
+            HA_EINVAL,
+            "the backup succeeded, but old backups are not deleted, because HA_BACKUP_KEEP and "
+            "PGBACKREST_REPO1_RETENTION_FULL differ; remove one of the two settings");
     }
     return HA_OK;
 }

@@ -42,14 +42,15 @@ room_left(const struct task *task)
 int
 room_check(const struct task *task, uint64_t needed, struct err *err)
 {
-    return room_left(task) >= needed ? HA_OK
-                                     : err_set(err,
-                                               HA_ENOSPC,
-                                               "it needs %llu MB, and HA_BACKUP_DRILL_DIR has %llu "
-                                               "MB, of which %llu MB stay free",
-                                               (unsigned long long)(needed >> 20),
-                                               free_bytes(task) >> 20,
-                                               spare_bytes(task) >> 20);
+    return room_left(task) >= needed
+               ? HA_OK
+               : err_set(err,
+                         HA_ENOSPC,
+                         "not enough disk space: %llu MB are needed, but HA_BACKUP_DRILL_DIR has "
+                         "%llu MB free and must keep %llu MB",
+                         (unsigned long long)(needed >> 20),
+                         free_bytes(task) >> 20,
+                         spare_bytes(task) >> 20);
 }
 
 static void *
@@ -80,11 +81,10 @@ room_end_watch(int rc, struct err *err)
     watch.is_over = true;
     (void)pthread_join(watch.thread, NULL);
     orphans_end(0);
-    return !watch.has_given_way
-               ? rc
-               : err_set(
-                     err,
-                     HA_ENOSPC,
-                     "the copy was removed, because HA_BACKUP_DRILL_DIR had less than %llu MB left",
-                     spare_bytes(watch.task) >> 20);
+    return !watch.has_given_way ? rc
+                                : err_set(err,
+                                          HA_ENOSPC,
+                                          "the restored copy was removed, because "
+                                          "HA_BACKUP_DRILL_DIR had less than %llu MB free",
+                                          spare_bytes(watch.task) >> 20);
 }

@@ -90,11 +90,12 @@ tablespace_claim(const char *location, unsigned major, struct confine *c, struct
     DIR *dir = opendir(location);
 
     if (dir == NULL) {
-        return err_set(err,
-                       HA_ENOTFOUND,
-                       "make the directory of a tablespace: %s: %s",
-                       location,
-                       strerror(errno));
+        return err_set(
+            err,
+            HA_ENOTFOUND,
+            "cannot open the tablespace directory %s: %s. Create that directory, then try again",
+            location,
+            strerror(errno));
     }
     (void)snprintf(prefix, sizeof prefix, "PG_%u_", major);
     for (const struct dirent *e; !is_used && (e = readdir(dir)) != NULL;) {
@@ -103,8 +104,8 @@ tablespace_claim(const char *location, unsigned major, struct confine *c, struct
     (void)closedir(dir);
     return is_used ? err_set(err,
                              HA_EREFUSED,
-                             "a tablespace has another server's files: %s; restore on a machine "
-                             "where it is empty",
+                             "the tablespace directory %s contains another server's files; restore "
+                             "on a machine where that directory is empty",
                              location)
                    : confine_allow(c, location, err);
 }

@@ -126,9 +126,9 @@ timeline_choose(const struct catalog *c,
     } else if (latest != *out && !is_time) {
         return err_set(err,
                        HA_EREFUSED,
-                       "timeline %u is the highest, but %u was archived last; set "
-                       "HA_RESTORE_TIMELINE to %u after a failover, or to %u if a standby was "
-                       "promoted by hand",
+                       "cannot choose a timeline: %u is the highest, but %u was archived last. Set "
+                       "HA_RESTORE_TIMELINE to %u if there was a failover, or to %u if a standby "
+                       "was promoted manually",
                        (unsigned)*out,
                        (unsigned)latest,
                        (unsigned)*out,
@@ -153,7 +153,7 @@ timeline_check(const struct catalog *c, uint32_t timeline, struct err *err)
     }
     return err_set(err,
                    HA_ENOTFOUND,
-                   "the archive has no timeline %u; its newest are:%s",
+                   "the WAL archive has no timeline %u; its newest timelines are:%s",
                    (unsigned)timeline,
                    choices);
 }

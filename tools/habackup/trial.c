@@ -63,7 +63,9 @@ find_and_leave(const char *found, const char *left, struct err *err)
         option_set("STANZA", CATALOG_TRIAL "%s", found);
         (void)PATH_FORMAT(path, "backup/" CATALOG_TRIAL "%s/backup.info", found);
         if (process_run(get, NULL, err) != HA_OK) {
-            return err_prefix(err, "the file that another node has written is not found from here");
+            return err_prefix(err,
+                              "this node cannot find the test file that another node wrote, so "
+                              "they might not share the same storage");
         }
         TRY(remove_stanza(err));
     }
@@ -89,5 +91,6 @@ trial_run(const struct task *task, struct err *said)
     rc = rc == HA_OK && is_last ? remove_stanza(said) : rc;
     recovery_empty(scratch);
     (void)rmdir(scratch);
-    return rc != HA_OK ? rc : err_set(said, HA_OK, "the repository takes a file");
+    return rc != HA_OK ? rc
+                       : err_set(said, HA_OK, "a test file was written to the backup repository");
 }
