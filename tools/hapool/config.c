@@ -31,13 +31,22 @@ read_nodes(const char *name, struct hapool_config *out, struct err *err)
         at += strspn(at, ", \t");
         len = strcspn(at, ", \t");
         if (out->n_nodes == HAPOOL_NODES_MAX || len >= HAPOOL_ADDRESS_MAX) {
-            return err_set(err, HA_EINVAL, "%s: allowed: at most %d", name, HAPOOL_NODES_MAX);
+            return err_set(
+                err,
+                HA_EINVAL,
+                "%s: too many addresses, or one is too long; allowed: at most %d addresses",
+                name,
+                HAPOOL_NODES_MAX);
         }
         node = out->nodes[out->n_nodes];
         memset(node, 0, HAPOOL_ADDRESS_MAX);
         memcpy(typed, at, len);
         if (!address_normalise(typed, node)) {
-            return err_set(err, HA_EINVAL, "%s: %s; allowed: IP addresses", name, typed);
+            return err_set(err,
+                           HA_EINVAL,
+                           "%s: %s is not an IP address; allowed: IP addresses only",
+                           name,
+                           typed);
         }
         for (unsigned i = 0; i < out->n_nodes; i++) {
             if (strcmp(out->nodes[i], node) == 0) {
@@ -62,8 +71,8 @@ read_secrets(unsigned wanted, struct hapool_config *out, struct err *err)
         if ((wanted & SECRET_BIT(p)) != 0 && out->secrets.of[p].n == 0) {
             return err_set(err,
                            HA_EINVAL,
-                           "%s_FILE is not set; allowed: the path of a file with the same secret "
-                           "as the agents have",
+                           "%s_FILE is not set. Set it to the path of a file that contains the "
+                           "same secret as the agents use",
                            secrets_variable(p));
         }
     }
@@ -94,7 +103,8 @@ read_all(const struct hapool_driver *driver, struct hapool_config *out, struct e
         return HA_EINVAL;
     }
     if (out->n_nodes != 1) {
-        return err_set(err, HA_EINVAL, "PRIMARY_IP: allowed: the address of the primary");
+        return err_set(
+            err, HA_EINVAL, "PRIMARY_IP must contain exactly one IP address, that of the primary");
     }
     if (read_nodes("REPLICAS_IP", out, err) != HA_OK ||
         read_nodes("READER_IPS", out, err) != HA_OK ||

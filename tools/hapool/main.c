@@ -76,11 +76,15 @@ drop_rights(struct hapool *h, struct err *err)
         return HA_OK;
     }
     if (pw == NULL) {
-        return err_set(err, HA_ENOTFOUND, "there is no user postgres to run the pooler as");
+        return err_set(
+            err,
+            HA_ENOTFOUND,
+            "cannot run the connection pooler, because the user postgres does not exist");
     }
     if (chown(config->run_dir, pw->pw_uid, pw->pw_gid) != 0 || setgroups(0, NULL) != 0 ||
         setgid(pw->pw_gid) != 0 || setresuid(pw->pw_uid, pw->pw_uid, 0) != 0) {
-        return err_set(err, HA_EFAILED, "cannot become %s: %s", pw->pw_name, strerror(errno));
+        return err_set(
+            err, HA_EFAILED, "cannot switch to the user %s: %s", pw->pw_name, strerror(errno));
     }
     h->is_root = true;
     return HA_OK;
@@ -101,7 +105,7 @@ wait_signal(struct hapool *h, int ms)
     if (notify_is_due(clock_ms())) {
         notify_alive(clock_ms(),
                      (uint64_t)STANDSTILL_S * 1000,
-                     h->child != 0 ? "the pooler runs" : "waits for a primary");
+                     h->child != 0 ? "the connection pooler is running" : "waiting for a primary");
     }
     h->has_news = hapool_agents_poll(h->agents, p, HA_COUNT_OF(p), ms);
     h->probe.wait.revents = p[4].revents;
@@ -177,14 +181,14 @@ keep_files(struct hapool *h, bool is_new)
         h->files_at = clock_ms() + FILES_MS;
         REQUIRE(!h->is_root || seteuid(0) == 0, "the saved user can be taken again");
         if (read_files(h, &is_new, &err) != HA_OK && strcmp(err.text, h->files_err.text) != 0) {
-            hapool_say("reload", "%s; the old files stay", err.text);
+            hapool_say("reload", "%s; the gateway keeps using the previous files", err.text);
         }
         REQUIRE(seteuid(uid) == 0, "privileges can always be dropped");
         h->files_err = err;
         (void)utimensat(AT_FDCWD, h->config.run_dir, NULL, 0); /* for health() */
     }
     if (tls_files_keep(&h->tls, &h->config, h->agents, &h->fact) || is_new) {
-        render_again(h, "reloads its files");
+        render_again(h, "is reloading its configuration, secrets and certificates");
     }
 }
 
@@ -195,10 +199,14 @@ add_members(struct hapool *h, const struct hapool_fact *fact)
     char text[HAPOOL_ADDRESS_MAX + 64];
 
     for (unsigned i = 0; i < fact->n_new; i++) {
-        hapool_say("member", "%s is new: node %u", fact->added[i], h->config.n_nodes + i);
+        hapool_say("member",
+                   "added the new cluster member %s as node %u",
+                   fact->added[i],
+                   h->config.n_nodes + i);
     }
     if (hapool_config_add(&h->config, fact) > 0) {
-        (void)snprintf(text, sizeof text, "gets %u servers in all", h->config.n_nodes);
+        (void)snprintf(
+            text, sizeof text, "is reloading, and now has %u servers", h->config.n_nodes);
         render_again(h, text);
     }
 }
@@ -215,7 +223,8 @@ learn(struct hapool *h)
     for (unsigned i = 0; i < h->config.n_nodes; i++) {
         if (((h->fact.foreign & ~foreign) >> i & 1) != 0) {
             hapool_say("cluster",
-                       "%s is refused: two clusters answer, or another one than before",
+                       "not using %s: it belongs to a different cluster than the other servers, or "
+                       "than before. Run hactl status to check",
                        h->config.nodes[i]);
         }
     }
@@ -285,23 +294,28 @@ wait_primary(struct hapool *h)
         keep_files(h, false);
         if (h->fact.is_opened && h->tls.is_complete) {
             hapool_say("start",
-                       "%s is the primary of reign %llu",
+                       "%s is the primary (reign %llu), so the gateway is starting",
                        h->fact.primary,
                        (unsigned long long)h->fact.reign);
             return true;
         }
         if (serves_reads_only(h) && h->tls.is_complete) {
-            hapool_say("start", "a standby cluster: reads only, until it is promoted");
+            hapool_say("start",
+                       "this is a standby cluster, so the gateway allows only reads until the "
+                       "cluster is promoted");
             return true;
         }
         keep_probing(h);
         if (clock_ms() >= say_at) {
             say_at = clock_ms() + WAIT_SAID_MS;
             hapool_say("wait",
-                       h->fact.reign == 0 ? "no agent answers yet on port %u"
+                       h->fact.reign == 0
+                           ? "the gateway cannot start yet, because no agent responds on port %u"
                        : !h->fact.is_opened && !serves_reads_only(h)
-                           ? "the agents know no primary yet (port %u)"
-                           : "no agent has issued a certificate yet (port %u)",
+                           ? "the gateway cannot start yet, because the cluster has no primary "
+                             "(the agents respond on port %u)"
+                           : "the gateway cannot start yet, because no agent has issued its TLS "
+                             "certificate (the agents respond on port %u)",
                        h->config.port_http);
         }
     } while (!is_stop(wait_signal(h, FILES_MS)));
@@ -353,7 +367,8 @@ stop_when_due(struct hapool *h, bool is_asked)
     }
     if (!h->is_stopping && h->listing.state == LISTING_LOST) {
         hapool_say("end",
-                   "Docker has not entered this task under %s; Swarm starts another one",
+                   "exiting, because Docker's DNS does not list this gateway under the name %s, so "
+                   "clients cannot find it. Swarm will start a new task",
                    h->listing.name);
         h->is_stopping = true; /* without the word that it leaves, so the agents miss it */
         h->drain_at = clock_ms();
@@ -380,7 +395,7 @@ stay(struct hapool *h)
         if (h->child == 0) {
             pooler_log_forward(clock_ms());
             pooler_log_report(clock_ms() + REFUSALS_REPORT_MS);
-            hapool_say("end", "%s ended with %d", h->driver->title, status);
+            hapool_say("end", "%s exited with status %d", h->driver->title, status);
             return h->is_stopping ? h->listing.state == LISTING_LOST : status == 0 ? 1 : status;
         }
         stop_when_due(h, is_stop(number));
@@ -419,8 +434,9 @@ run(struct hapool *h)
     secrets_warn(&h->config.secrets, warn, NULL);
     if (!h->config.is_strict) {
         warn(NULL,
-             "HA_GATEWAY_LOGINS=lenient: a hostssl rule does not demand TLS from this gateway's "
-             "clients, and Pgpool-II takes the passwords of declared superusers; set it to strict");
+             "HA_GATEWAY_LOGINS=lenient: hostssl rules do not force this gateway's clients to use "
+             "TLS, and Pgpool-II gets the passwords of configured superusers. To prevent both, set "
+             "HA_GATEWAY_LOGINS=strict");
     }
     if (pooler_log_open(&err) != HA_OK) {
         hapool_say("start", "%s", err.text);
@@ -454,12 +470,12 @@ health(const struct hapool *h)
 
     (void)PATH_FORMAT(socket, "%s/.s.PGSQL.%u", config->run_dir, config->port);
     if (access(socket, F_OK) != 0) { /* not started yet; when it ends, so does hapool */
-        (void)printf("waits for a primary\n");
+        (void)printf("the gateway has not started yet; it is waiting for a primary\n");
         return 1;
     }
     /* The pooler would serve on, but follow no primary and end no pause. */
     if (stat(config->run_dir, &dir) == 0 && time(NULL) - dir.st_mtime > STANDSTILL_S) {
-        (void)printf("hapool has stood still for more than %d s\n", STANDSTILL_S);
+        (void)printf("hapool has been stalled for more than %d s\n", STANDSTILL_S);
         return 1;
     }
     const int status = h->driver->health(config);

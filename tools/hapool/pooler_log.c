@@ -26,7 +26,10 @@ pooler_log_open(struct err *err)
 {
     for (struct stream *s = streams; s < streams + POOLER_STREAMS; s++) {
         if (pipe2(s->ends, O_CLOEXEC) != 0 || fcntl(s->ends[0], F_SETFL, O_NONBLOCK) != 0) {
-            return err_set(err, HA_EIO, "no pipe for the pooler's log: %s", strerror(errno));
+            return err_set(err,
+                           HA_EIO,
+                           "cannot create a pipe for the connection pooler's log: %s",
+                           strerror(errno));
         }
         (void)fcntl(s->ends[0], F_SETPIPE_SZ, PIPE_BYTES);
     }
@@ -103,6 +106,7 @@ pooler_log_report(int64_t now_ms)
         (void)dprintf(STDOUT_FILENO, "hapool: login: " REFUSALS_LEFT_OUT "\n", n_refusals);
     }
     if (n_own > 0) {
-        (void)dprintf(STDOUT_FILENO, "hapool: log: %u lines of the pooler were left out\n", n_own);
+        (void)dprintf(
+            STDOUT_FILENO, "hapool: log: skipped %u log lines of the connection pooler\n", n_own);
     }
 }

@@ -38,9 +38,10 @@ static void
 tell(struct probe *p, const struct probe_place *place, unsigned sessions_full, bool has_left)
 {
     const char *node = getenv("MY_NODE_HOSTNAME"); /* a container's own name tells nobody much */
-    const char *why = place->listing >= LISTING_MISSING
-                          ? "Docker has not entered it under the service's name, so it restarts"
-                          : p->why;
+    const char *why =
+        place->listing >= LISTING_MISSING
+            ? "Docker's DNS does not list it under the service name, so it is restarting"
+            : p->why;
     char host[64] = "";
 
     p->told_listing = place->listing;
@@ -95,7 +96,8 @@ knock(struct probe *p, const struct probe_place *place)
         send(p->wait.fd, REQUEST, sizeof REQUEST, MSG_NOSIGNAL) != sizeof REQUEST) {
         char why[128];
 
-        (void)snprintf(why, sizeof why, "its socket takes no connection: %s", strerror(errno));
+        (void)snprintf(
+            why, sizeof why, "its socket does not accept connections: %s", strerror(errno));
         finish(p, place, why);
     }
 }
@@ -150,7 +152,7 @@ go_on_with_login(struct probe *p, const struct probe_place *place)
         finish(p, place, PQerrorMessage(p->conn));
     } else if (status == PGRES_POLLING_OK) {
         p->phase = PROBE_ASKS;
-        (void)text_copy(p->verdict, sizeof p->verdict, "the primary gives no answer");
+        (void)text_copy(p->verdict, sizeof p->verdict, "the primary does not respond through it");
     }
 }
 
@@ -176,8 +178,9 @@ read_answer(struct probe *p, const struct probe_place *place)
         } else if (PQntuples(result) == 1) {
             const bool is_standby = PQgetvalue(result, 0, 0)[0] == 't';
 
-            (void)text_copy(
-                p->verdict, sizeof p->verdict, is_standby ? "it leads to a standby" : "");
+            (void)text_copy(p->verdict,
+                            sizeof p->verdict,
+                            is_standby ? "it routes connections to a standby" : "");
             p->phase = PROBE_ASKS_COPIES;
         } else if (PQresultStatus(result) == PGRES_FATAL_ERROR) {
             (void)text_copy(p->verdict, sizeof p->verdict, PQresultErrorMessage(result));
@@ -213,7 +216,10 @@ begin(struct probe *p, const struct probe_place *place)
         return;
     }
     if (!is_serving) {
-        finish(p, place, has_server ? "it has not started yet" : "it knows no primary");
+        finish(p,
+               place,
+               has_server ? "it has not started yet"
+                          : "it does not know which server is the primary");
         return;
     }
     p->login_at = fact->reign != p->reached ? 0 : p->login_at;
@@ -270,11 +276,14 @@ probe_follow(struct probe *p, const struct probe_place *place)
         if (clock_ms() >= p->deadline) {
             finish(p,
                    place,
-                   p->phase == PROBE_KNOCKS ? "the pooler does not answer"
-                                            : "a login through it gets no answer");
+                   p->phase == PROBE_KNOCKS ? "its connection pooler does not respond"
+                                            : "a login through it timed out");
         }
     } else if (p->phase == PROBE_KNOCKS) {
-        finish(p, place, recv(p->wait.fd, &byte, 1, 0) == 1 ? "" : "the pooler hangs up");
+        finish(p,
+               place,
+               recv(p->wait.fd, &byte, 1, 0) == 1 ? ""
+                                                  : "its connection pooler closed the connection");
     } else if (p->phase == PROBE_LOGS_IN) {
         go_on_with_login(p, place);
     } else {

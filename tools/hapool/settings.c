@@ -51,29 +51,34 @@ add(const char *entry,
     struct setting s = {0};
 
     if (out->n == SETTINGS_MAX) {
-        return err_set(err, HA_EINVAL, "too many settings; allowed: %d", SETTINGS_MAX);
+        return err_set(err, HA_EINVAL, "too many settings; allowed: at most %d", SETTINGS_MAX);
     }
     if (equals == NULL || !copy_trimmed(entry, equals, s.name, sizeof s.name) ||
         !fold_name(s.name)) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "entry %u does not begin with a name and =; allowed: name=value|name=value",
-                       out->n + 1);
-    }
-    if (!copy_trimmed(equals + 1, entry + len, s.value, sizeof s.value)) {
         return err_set(
             err,
             HA_EINVAL,
-            "%s: too long, or with a control character; allowed: one line of less than %zu bytes",
-            s.name,
-            sizeof s.value);
+            "entry %u does not have the form name=value; separate several entries with |",
+            out->n + 1);
+    }
+    if (!copy_trimmed(equals + 1, entry + len, s.value, sizeof s.value)) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "%s: the value is too long, or contains a control character; allowed: one "
+                       "line of less than %zu bytes",
+                       s.name,
+                       sizeof s.value);
     }
     if (settings_get(out, s.name, NULL) != NULL) {
-        return err_set(err, HA_EINVAL, "%s is set twice; allowed: once", s.name);
+        return err_set(err, HA_EINVAL, "%s is set twice; remove one of the entries", s.name);
     }
     for (; owned->pattern != NULL; owned++) {
         if (fnmatch(owned->pattern, s.name, 0) == 0) {
-            return err_set(err, HA_EINVAL, "%s is set by hapool; %s", s.name, owned->why);
+            return err_set(err,
+                           HA_EINVAL,
+                           "%s cannot be set here, because Hawser manages it; %s",
+                           s.name,
+                           owned->why);
         }
     }
     out->of[out->n++] = s;

@@ -44,8 +44,8 @@ tls_files_read(struct tls_files *t, struct err *err)
     if ((files.cert[0] != 0) != (files.key[0] != 0) || (files.cert[0] != 0 && files.ca[0] == 0)) {
         return err_set(err,
                        HA_EINVAL,
-                       "%s is not set; allowed: all of HA_TLS_CERT_FILE, HA_TLS_KEY_FILE and "
-                       "HA_TLS_CA_FILE, the last alone, or none",
+                       "%s is not set. Set all of HA_TLS_CERT_FILE, HA_TLS_KEY_FILE and "
+                       "HA_TLS_CA_FILE, or only HA_TLS_CA_FILE, or none of them",
                        files.cert[0] == 0  ? "HA_TLS_CERT_FILE"
                        : files.key[0] == 0 ? "HA_TLS_KEY_FILE"
                                            : "HA_TLS_CA_FILE");
@@ -107,9 +107,13 @@ put_issued(struct tls_files *t, const char *dir, const struct call_result *resul
     int rc;
 
     if (result->status != 200) {
-        rc = err_set(err, HA_EFAILED, "no certificate: %s", hapool_agents_trouble(result));
+        rc = err_set(err,
+                     HA_EFAILED,
+                     "cannot get a TLS certificate from the agent: %s",
+                     hapool_agents_trouble(result));
     } else if (m.cert == NULL || m.cas == NULL || X509_check_private_key(m.cert, m.key) != 1) {
-        rc = err_set(err, HA_EFAILED, "the agent's answer has no certificate for our key");
+        rc = err_set(
+            err, HA_EFAILED, "the agent did not return a certificate for this gateway's key");
     } else {
         rc = put_all(t, dir, &m, err);
     }

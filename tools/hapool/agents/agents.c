@@ -139,7 +139,11 @@ take_result(struct line *line, const struct call_result *result, int64_t now)
         line->stream_at = now + (result->status == 401 ? AGAIN_MS : STREAM_AGAIN_MS);
         line->call_at = now;
         if (result->status != 401) { /* as after each restart of the agent */
-            say_trouble(line, "no stream, so no switchover waits for this gateway: ", result, now);
+            say_trouble(line,
+                        "cannot subscribe to this agent's updates, so a switchover will not wait "
+                        "for this gateway: ",
+                        result,
+                        now);
         }
         return;
     }

@@ -16,20 +16,20 @@
 #define USUAL_SESSION_PORT 6434
 
 static const struct settings_owned OWNED[] = {
-    {"listen_port", "allowed: PGBOUNCER_PORT, PGBOUNCER_READ_PORT and PGBOUNCER_SESSION_PORT"},
-    {"query_wait_timeout", "allowed: HA_WAIT_MS"},
-    {"client_tls_sslmode", "allowed: HA_CLIENT_TLS"},
-    {"*_tls_*_file", "allowed: HA_TLS_CERT_FILE, HA_TLS_KEY_FILE and HA_TLS_CA_FILE"},
-    {"auth_*", "roles and passwords are those of PostgreSQL"},
-    {"admin_users", "the console is open inside the container only"},
-    {"stats_users", "the console is open inside the container only"},
-    {"unix_socket_*", "it reaches the console there"},
-    {"disable_pqexec", "the console needs simple queries"},
-    {"server_login_retry", "a longer time would keep clients from a new primary"},
-    {"conffile", "it runs the processes"},
-    {"pidfile", "it runs the processes"},
-    {"user", "it runs the processes"},
-    {"logfile", "the log is the container's"},
+    {"listen_port", "use PGBOUNCER_PORT, PGBOUNCER_READ_PORT and PGBOUNCER_SESSION_PORT instead"},
+    {"query_wait_timeout", "use HA_WAIT_MS instead"},
+    {"client_tls_sslmode", "use HA_CLIENT_TLS instead"},
+    {"*_tls_*_file", "use HA_TLS_CERT_FILE, HA_TLS_KEY_FILE and HA_TLS_CA_FILE instead"},
+    {"auth_*", "the gateway uses PostgreSQL's roles and passwords"},
+    {"admin_users", "the admin console is available only inside the container"},
+    {"stats_users", "the admin console is available only inside the container"},
+    {"unix_socket_*", "hapool needs that socket to reach the admin console"},
+    {"disable_pqexec", "the admin console needs simple queries"},
+    {"server_login_retry", "a longer time would delay connections to a new primary"},
+    {"conffile", "hapool starts and stops the PgBouncer processes"},
+    {"pidfile", "hapool starts and stops the PgBouncer processes"},
+    {"user", "hapool starts and stops the PgBouncer processes"},
+    {"logfile", "PgBouncer writes to the container's log"},
     {NULL, NULL},
 };
 
@@ -43,11 +43,12 @@ check_session_port(struct hapool_config *c, struct err *err)
         c->port_session = 0;
         return HA_OK;
     }
-    return err_set(err,
-                   HA_EINVAL,
-                   "PGBOUNCER_SESSION_PORT=%u: %s is the same; allowed: a port for each, or 0",
-                   c->port_session,
-                   c->port_session == c->port ? "PGBOUNCER_PORT" : "PGBOUNCER_READ_PORT");
+    return err_set(
+        err,
+        HA_EINVAL,
+        "PGBOUNCER_SESSION_PORT=%u: %s uses the same port; allowed: a different port, or 0",
+        c->port_session,
+        c->port_session == c->port ? "PGBOUNCER_PORT" : "PGBOUNCER_READ_PORT");
 }
 
 int
@@ -64,7 +65,7 @@ pgbouncer_config_read(struct hapool_config *out, struct err *err)
         return err_set(
             err,
             HA_EINVAL,
-            "PGBOUNCER_READ_PORT=%u: PGBOUNCER_PORT is the same; allowed: a port for each",
+            "PGBOUNCER_READ_PORT=%u: PGBOUNCER_PORT uses the same port; allowed: a different port",
             out->port_read);
     }
     if (check_session_port(out, err) != HA_OK || peers_check(out->peers, err) != HA_OK) {
@@ -103,14 +104,14 @@ check_setting(const struct hapool_config *config, const struct setting *s, struc
     }
     return err_set(err,
                    HA_EINVAL,
-                   "PGBOUNCER_CONF: %s=%.100s: PgBouncer %u.%u %s; allowed: what pgbouncer(5) "
-                   "lists for [pgbouncer]",
+                   "PGBOUNCER_CONF: %s=%.100s: PgBouncer %u.%u %s; see the section [pgbouncer] in "
+                   "pgbouncer(5)",
                    s->name,
                    s->value,
                    config->version / 100,
                    config->version % 100,
                    strstr(said, "unknown parameter") != NULL ? "has no such setting"
-                                                             : "refuses the value");
+                                                             : "does not accept this value");
 }
 
 int
@@ -124,11 +125,13 @@ pgbouncer_config_check(struct hapool_config *config, struct err *err)
 
     if (hapool_capture(argv, NULL, text, sizeof text) != HA_OK ||
         sscanf(text, "PgBouncer %u.%u", &major, &minor) != 2) {
-        return err_set(err, HA_EFAILED, "HAPOOL_PGBOUNCER=%s does not run", config->program);
+        return err_set(
+            err, HA_EFAILED, "HAPOOL_PGBOUNCER=%s: cannot run this program", config->program);
     }
     config->version = major * 100 + minor;
     if (config->version < 118) {
-        return err_set(err, HA_EVERSION, "PgBouncer %u.%u; allowed: 1.18 or later", major, minor);
+        return err_set(
+            err, HA_EVERSION, "PgBouncer %u.%u is too old; allowed: 1.18 or later", major, minor);
     }
     rc = library_check(LIBRARY_PGBOUNCER, config, err);
     for (unsigned i = 0; rc == HA_OK && i < config->settings.n; i++) {

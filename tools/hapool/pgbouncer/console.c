@@ -57,7 +57,7 @@ wait_result(struct console *console, int ms, struct err *err)
         const int64_t left = end - clock_ms();
 
         if (poll(&p, 1, left > 0 ? (int)left : 0) == 0) {
-            return err_set(err, HA_ETIMEOUT, "the console does not answer");
+            return err_set(err, HA_ETIMEOUT, "PgBouncer's admin console does not respond");
         }
         if (!PQconsumeInput(console->conn)) {
             return lose(console, err);

@@ -42,18 +42,25 @@ start(const struct hapool_config *config, const struct hapool_fact *fact, struct
     const char *obstacle = peers_obstacle(config);
 
     if (obstacle != NULL) {
-        hapool_say(
-            "config", "cancel requests may be lost: PGBOUNCER_PEERS is not used, as %s", obstacle);
+        hapool_say("config",
+                   "query cancel requests may be lost: PGBOUNCER_PEERS is ignored, because %s",
+                   obstacle);
     }
     if (config->port_session == 0) {
-        hapool_say("config", "no port keeps sessions; give PGBOUNCER_SESSION_PORT a free one");
+        hapool_say("config",
+                   "there is no port with session pooling; to get one, set PGBOUNCER_SESSION_PORT "
+                   "to a free port");
     }
     if (!config->can_hold) {
-        hapool_say("config", "pool_mode=session: a planned switchover ends the clients' sessions");
+        hapool_say("config",
+                   "with pool_mode=session, a planned switchover closes the clients' connections");
     }
     aim_update(&gateway.aims, config, fact, clock_ms());
     if (gateway.aims.primary == 0 && !fact->has_standby_leader) {
-        return err_set(err, HA_ENOTFOUND, "the primary %s is not among the nodes", fact->primary);
+        return err_set(err,
+                       HA_ENOTFOUND,
+                       "the primary %s is not in this gateway's list of servers",
+                       fact->primary);
     }
     /* PgBouncer needs a host, and one that answers. The first follow() makes the clients wait. */
     const uint32_t standby = gateway.aims.standbys & ~(gateway.aims.standbys - 1);
@@ -103,7 +110,7 @@ revive(const struct hapool_config *config, enum aim_side side)
         clock_ms() - pool->started_at < RESTART_MS) {
         return;
     }
-    hapool_say("start", "the PgBouncer of port %u has ended; starting another", port);
+    hapool_say("start", "the PgBouncer process for port %u has exited; starting a new one", port);
     if (pool_start(pool, config, port, aim, &err) != HA_OK) {
         hapool_say("start", "%s", err.text);
     }
@@ -202,7 +209,9 @@ stop(const struct hapool_config *config, pid_t pooler)
     (void)pooler;
     if (gateway.stopped_at == 0) {
         gateway.stopped_at = clock_ms();
-        hapool_say("drain", "clients have %u ms to leave", config->drain_ms);
+        hapool_say("drain",
+                   "shutting down; waiting up to %u ms for clients to disconnect",
+                   config->drain_ms);
     }
 }
 

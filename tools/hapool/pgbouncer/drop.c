@@ -135,11 +135,10 @@ drop_databases(const struct hapool_config *config,
         if ((aim_node(config, console_field(rows, i, "addr")) & nodes) != 0 &&
             (strcmp(state, "active") == 0 || strcmp(state, "tested") == 0) &&
             strcmp(database, killed) != 0) {
-            hapool_say(
-                "drop",
-                "port %u: all clients of a database are disconnected, because single connections "
-                "cannot be dropped; the container needs the capability SYS_PTRACE for that",
-                console->port);
+            hapool_say("drop",
+                       "port %u: disconnecting all clients of a database, because closing only the "
+                       "connections to one server needs the container capability SYS_PTRACE",
+                       console->port);
             killed = database;
             rc = run_for(console, "KILL", database, err);
         }

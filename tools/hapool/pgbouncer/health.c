@@ -28,7 +28,7 @@ report(const struct hapool_config *config, uint16_t port)
     }
     for (int i = 0; i < PQntuples(rows); i++) {
         if (strcmp(console_field(rows, i, "name"), "template1") == 0) { /* always listed */
-            (void)printf("port %u: alive; leads to %s; waiting clients: %d\n",
+            (void)printf("port %u: alive; routes connections to %s; waiting clients: %d\n",
                          port,
                          console_field(rows, i, "host"),
                          n_waiting);
@@ -46,7 +46,8 @@ pgbouncer_health(const struct hapool_config *config)
 
     /* The console lets in only the user that runs it. */
     if (stat(config->run_dir, &dir) != 0 || seteuid(dir.st_uid) != 0) {
-        (void)printf("cannot become the owner of %s: %s\n", config->run_dir, strerror(errno));
+        (void)printf(
+            "cannot switch to the user that owns %s: %s\n", config->run_dir, strerror(errno));
         return 1;
     }
     for (enum aim_side side = 0; side < AIM_SIDES; side++) {

@@ -85,9 +85,9 @@ peers_obstacle(const struct hapool_config *config)
         return NULL;
     }
     if (config->version < FIRST_VERSION) {
-        return "it needs PgBouncer 1.19";
+        return "it needs PgBouncer 1.19 or later";
     }
-    return own_number(config->peers) == 0 ? "it has neither this host's name nor its address"
+    return own_number(config->peers) == 0 ? "it lists neither this host's name nor its address"
                                           : NULL;
 }
 

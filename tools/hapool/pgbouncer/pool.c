@@ -113,9 +113,9 @@ pause_clients(struct pool *pool, const struct aim *aim, struct err *err)
         /* The round trip of the reload also keeps RESUME from overtaking PAUSE. */
         pool->is_stale = true;
         hapool_say("pause",
-                   "port %u: clients wait%s",
+                   "port %u: client connections are paused%s",
                    pool->console.port,
-                   aim->hosts == 0 ? " for a primary" : "");
+                   aim->hosts == 0 ? " until there is a primary" : "");
     }
     return pool->is_quiet ? HA_OK : look_for_quiet(pool, err);
 }
@@ -138,7 +138,7 @@ point(struct pool *pool, const struct hapool_config *config, const struct aim *a
     }
     if (pool->is.hosts != aim->hosts) {
         aim_list(config, aim->hosts, hosts);
-        hapool_say("point", "port %u leads to %s", pool->console.port, hosts);
+        hapool_say("point", "port %u now routes connections to %s", pool->console.port, hosts);
     }
     pool->is.hosts = aim->hosts;
     pool->is_stale = false;
@@ -163,7 +163,7 @@ resume(struct pool *pool, struct err *err)
     }
     pool->is_resuming = false;
     pool->is.is_paused = false;
-    hapool_say("resume", "port %u: clients are served", pool->console.port);
+    hapool_say("resume", "port %u: client connections are resumed", pool->console.port);
     return HA_OK;
 }
 
@@ -178,7 +178,11 @@ drop(struct pool *pool, const struct hapool_config *config, uint32_t nodes, stru
     }
     if (n > 0) {
         aim_list(config, nodes, hosts);
-        hapool_say("drop", "port %u: connections to %s: %d", pool->console.port, hosts, n);
+        hapool_say("drop",
+                   "port %u: closed the connections to %s (%d in total)",
+                   pool->console.port,
+                   hosts,
+                   n);
     }
     pool->used &= ~nodes;
     return HA_OK;

@@ -61,9 +61,11 @@ lead_follow(const struct hapool_config *config,
     table->writer = writer;
     if (is_news && writer != 0 && writer != sets.primary) {
         admission_page_change(page, (struct table_change){TABLE_ALL, writer, writer});
-        hapool_say("follow", "port %u leads to %s", config->port, fact->primary);
+        hapool_say("follow", "port %u now routes connections to %s", config->port, fact->primary);
     } else if (is_new_reign && deposed != 0) { /* its clients log in again during the promotion */
         admission_page_change(page, (struct table_change){.detach = deposed});
-        hapool_say("follow", "detaching %s", table->nodes[__builtin_ctz(deposed)]);
+        hapool_say("follow",
+                   "no longer routing connections to the former primary %s",
+                   table->nodes[__builtin_ctz(deposed)]);
     }
 }

@@ -26,7 +26,8 @@ converse(int fd, struct pcp_session *s)
 
         if (s->out_len > 0) {
             if (send(fd, s->out, s->out_len, MSG_NOSIGNAL) != (ssize_t)s->out_len) {
-                return err_set(&s->err, HA_EUNREACHABLE, "the connection is gone");
+                return err_set(
+                    &s->err, HA_EUNREACHABLE, "the connection to Pgpool-II's PCP port was lost");
             }
             s->out_len = 0;
         }
@@ -34,7 +35,7 @@ converse(int fd, struct pcp_session *s)
             return s->err.code;
         }
         if (left <= 0 || poll(&p, 1, (int)left) <= 0) {
-            return err_set(&s->err, HA_ETIMEOUT, "Pgpool does not answer over PCP");
+            return err_set(&s->err, HA_ETIMEOUT, "Pgpool-II does not respond on its PCP port");
         }
         n = recv(fd, bytes, sizeof bytes, 0);
         if (n <= 0) {

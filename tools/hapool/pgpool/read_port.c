@@ -43,7 +43,9 @@ read_port_keep_running(const struct hapool_config *config)
     struct err err = {0};
 
     if (reader.pid > 0 && kill(reader.pid, 0) != 0) {
-        hapool_say("start", "the Pgpool of port %u has ended; starting another", config->port_read);
+        hapool_say("start",
+                   "the Pgpool-II process for port %u has exited; starting a new one",
+                   config->port_read);
         (void)kill(-reader.pid, SIGKILL); /* its children would keep the port */
         reader.pid = 0;
     } else if (config->port_read != 0 && reader.pid <= 0 && clock_ms() >= reader.start_at) {
@@ -62,7 +64,10 @@ announce(const struct hapool_config *config, uint32_t nodes)
     char list[AIM_LIST_MAX];
 
     aim_list(config, nodes, list);
-    hapool_say("read", "port %u leads to %s", config->port_read, nodes != 0 ? list : "no server");
+    hapool_say("read",
+               "port %u now routes connections to %s",
+               config->port_read,
+               nodes != 0 ? list : "no server");
     out_note(config->run_dir, SERVERS, list);
 }
 
@@ -92,8 +97,11 @@ read_port_follow(const struct hapool_config *config,
         announced = routes.preferred;
         announce(config, routes.preferred);
     }
-    admission_close(
-        admission, routes.preferred != 0 ? NULL : "the cluster has no server that can be read now");
+    admission_close(admission,
+                    routes.preferred != 0
+                        ? NULL
+                        : "no database server is available for reads at the moment; try again, or "
+                          "run \"hactl status\" to see why");
     return (struct read_plan){.is_held = aims.hold_id != 0 && aim->is_paused,
                               .leaving = aims.draining | (aims.hold_id != 0 ? aims.primary : 0)};
 }
@@ -112,7 +120,10 @@ read_port_describe(const struct hapool_config *config, char *text, size_t size)
     const pid_t pid = (pid_t)strtol(note, NULL, 10);
 
     (void)out_read_note(config->run_dir, SERVERS, note, sizeof note);
-    (void)snprintf(
-        text, size, "; port %u leads to %s", config->port_read, note[0] != 0 ? note : "no server");
+    (void)snprintf(text,
+                   size,
+                   "; port %u routes connections to %s",
+                   config->port_read,
+                   note[0] != 0 ? note : "no server");
     return pid > 0 && (kill(pid, 0) == 0 || errno == EPERM);
 }
