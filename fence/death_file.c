@@ -62,7 +62,8 @@ death_file_create(struct death_file *file,
 
     memset(file, 0, sizeof *file);
     if (!path_of(lease_path, path) || strlen(lock_path) >= sizeof r->lock) {
-        return err_set(err, HA_EINVAL, "the path of the lease page or of the lock is too long");
+        return err_set(
+            err, HA_EINVAL, "the path of the lease file or of the lock file is too long");
     }
     (void)unlink(path);
     if (stat(lock_path, &lock) != 0 || lease_host_read(r->boot_id, &time_ns) != 0) {

@@ -108,7 +108,10 @@ show(const struct death_record *r, const char *lease_path, struct err *err)
     size_t n_sent = 0;
 
     if (!death_file_is_of_this_host(r)) {
-        return err_set(err, HA_EREFUSED, "its file was copied from another host or boot");
+        return err_set(err,
+                       HA_EREFUSED,
+                       "the agent's notification file was copied from another host, or is from "
+                       "before a reboot");
     }
     if (!revoke_page(lease_path)) {
         return err_set(err, HA_EIO, "cannot revoke %s: %s", lease_path, strerror(errno));
@@ -171,7 +174,7 @@ show_under_lock(const struct death_record *r, int lock, const char *lease_path, 
         return err_set(err, HA_EREFUSED, "%s is not the file that the agent locked", r->lock);
     }
     if (!take_lock(lock)) {
-        return err_set(err, HA_EBUSY, "an agent or its server still runs");
+        return err_set(err, HA_EBUSY, "an agent or its PostgreSQL server is still running");
     }
     return show(r, lease_path, err);
 }
@@ -188,12 +191,17 @@ death_send_if_unlocked(const char *lease_path, struct err *err)
 
     if (fd < 0) {
         return errno == ENOENT ? HA_OK
-                               : err_set(err, HA_EIO, "cannot use its file: %s", strerror(errno));
+                               : err_set(err,
+                                         HA_EIO,
+                                         "cannot open the agent's notification file: %s",
+                                         strerror(errno));
     }
     is_read = death_file_read(fd, &record);
     (void)close(fd);
     if (!is_read) {
-        return err_set(err, HA_EVERSION, "its file is damaged, or of another version");
+        return err_set(err,
+                       HA_EVERSION,
+                       "the agent's notification file is damaged, or is from another version");
     }
     lock = open(record.lock, O_RDWR | O_CLOEXEC);
     if (lock < 0) {

@@ -187,9 +187,10 @@ guard_cut(struct guard *g)
     if (lease_view_has_expired_again(&g->view, &g->cut_for)) {
         (void)kill(g->postmaster, LEASE_CUT_SIGNAL);
         proc_tree_signal_children(g->postmaster, LEASE_CUT_SIGNAL);
-        say(GUARDIAN_EXPIRED " (reign %llu): clients %s",
+        say(GUARDIAN_EXPIRED " (reign %llu), so this server may not act as the primary: clients %s",
             (unsigned long long)g->reign,
-            lease_view_is_awaited(&g->view, LEASE_EXPIRED) ? "wait" : "are cut");
+            lease_view_is_awaited(&g->view, LEASE_EXPIRED) ? "wait for a renewal"
+                                                           : "are disconnected");
     }
     guard_wake_in(g, LAPSE_LOOK_MS);
 }
@@ -213,7 +214,7 @@ guard_look_at_lease(struct guard *g)
         const int64_t rest = lease_view_rest_ms(&g->view);
 
         if (g->reign == 0) {
-            say("guards the server under reign %llu", (unsigned long long)g->view.at->reign);
+            say("watching the primary's lease (reign %llu)", (unsigned long long)g->view.at->reign);
         }
         g->reign = g->view.at->reign;
         /* The page's other clock may run faster: the last stretch is a short one. */
@@ -252,7 +253,7 @@ guard_on_parent_death(struct guard *g)
 {
     if (!g->is_orphan) {
         g->is_orphan = true;
-        guard_end(g, "the agent died");
+        guard_end(g, "the agent has exited");
     }
 }
 
@@ -304,7 +305,7 @@ guard_on_signal(struct guard *g)
                 guard_look_at_lease(g);
             }
         } else if (signum == SIGQUIT) {
-            guard_end(g, "asked to");
+            guard_end(g, "a shutdown was requested");
         } else if (!g->is_over) {
             (void)kill(g->postmaster, signum);
         }
@@ -349,7 +350,7 @@ child_drop(const struct guard *g)
     user = getpwuid(g->uid);
     if ((user != NULL ? initgroups(user->pw_name, g->gid) : setgroups(0, NULL)) != 0 ||
         setgid(g->gid) != 0 || setuid(g->uid) != 0) {
-        say(GUARDIAN_CANNOT " become user %d: %s", (int)g->uid, strerror(errno));
+        say(GUARDIAN_CANNOT " switch to user %d: %s", (int)g->uid, strerror(errno));
         _exit(1);
     }
 }
@@ -405,7 +406,7 @@ guard_start(struct guard *g, char *const *command)
         return -1;
     }
     if (g->cgroup != NULL && mkdir(g->cgroup, 0755) != 0 && errno != EEXIST) {
-        say("no cgroup %s: %s", g->cgroup, strerror(errno));
+        say("running without the cgroup %s: %s", g->cgroup, strerror(errno));
         g->cgroup = NULL;
     }
     g->postmaster = fork();
@@ -496,7 +497,9 @@ main(int argc, char **argv)
         struct err err = {0};
 
         if (death_send_if_unlocked(argv[2], &err) != HA_OK) {
-            say("the death certificate was not sent to all members: %s", err.text);
+            say("could not notify all members that this agent has exited, so they may wait for its "
+                "lease to expire: %s",
+                err.text);
             return 1;
         }
         return 0;

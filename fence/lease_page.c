@@ -75,7 +75,7 @@ lease_page_create(struct lease_page *page, const char *path, uint64_t reign, str
     memset(page, 0, sizeof *page);
     len = snprintf(temp, sizeof temp, "%s.new", path);
     if (len < 0 || (size_t)len >= sizeof temp) {
-        return err_set(err, HA_EINVAL, "the path of the lease page is too long");
+        return err_set(err, HA_EINVAL, "the path of the lease file is too long");
     }
     if (lease_host_read(fresh.boot_id, &fresh.time_ns) != 0) {
         return err_set(err, HA_EIO, "cannot read the boot id: %s", strerror(errno));

@@ -47,8 +47,8 @@ page_mark_check(const char *path, const struct page_mark *mark, struct err *err)
     }
     return err_set(err,
                    HA_EVERSION,
-                   "%s %s of version %s, this agent %s version %u (%s): install the agent, haguard "
-                   "and ha_fence from one release, and start the agent again",
+                   "%s %s of version %s, but this agent %s version %u (%s). Install the agent, "
+                   "haguard and ha_fence from the same release, then start the agent again",
                    path,
                    mark->verb,
                    version,

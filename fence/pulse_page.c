@@ -32,7 +32,7 @@ pulse_page_create(struct pulse_page *page, const char *path, uid_t uid, gid_t gi
 
     pulse_page_close(page);
     if ((size_t)snprintf(ask, sizeof ask, "%s" PULSE_ASK_SUFFIX, path) >= sizeof ask) {
-        return err_set(err, HA_EINVAL, "the path of the pulse page is too long");
+        return err_set(err, HA_EINVAL, "the path of PostgreSQL's status file (pulse) is too long");
     }
     if ((unlink(path) != 0 && errno != ENOENT) || (unlink(ask) != 0 && errno != ENOENT)) {
         return fail(page, path, err);

@@ -179,7 +179,10 @@ fail(const char *why)
 
     snprintf(shared->fault, sizeof shared->fault, "%.*s", (int)strcspn(why, "\n"), why);
     if (is_news) {
-        ereport(LOG, (errmsg("ha_fence: no answer for fresh reads: %s", shared->fault)));
+        ereport(LOG,
+                (errmsg("ha_fence: cannot ask the primary for its newest commit, which fresh reads "
+                        "need: %s",
+                        shared->fault)));
     }
     disconnect();
     return false;
@@ -203,7 +206,7 @@ await_socket(short events, uint64_t since_ns)
             return fail("the primary is changing");
         }
         if (fence_now_ns() - since_ns > SILENCE_MS * NS_PER_MS) {
-            return fail("the primary is silent");
+            return fail("the primary does not respond");
         }
     }
     return true;
@@ -257,7 +260,7 @@ static bool
 connect_to_primary(void)
 {
     if (PrimaryConnInfo[0] == '\0') {
-        return fail("this standby follows no primary");
+        return fail("this standby does not replicate from a primary");
     }
     if (!load_libpq()) {
         return fail("the server's libpq was not found");
@@ -392,7 +395,7 @@ fence_init_asker(void)
     }
     DefineCustomIntVariable("ha_fence.fresh_reads_wait",
                             "How long a fresh read waits before it fails.",
-                            "With 0, this server serves no fresh reads.",
+                            "0 turns off fresh reads on this server.",
                             &fence_reads_wait_ms,
                             0,
                             0,
@@ -403,7 +406,8 @@ fence_init_asker(void)
                             NULL,
                             NULL);
     DefineCustomStringVariable("ha_fence.primary_host",
-                               "Whom fresh reads ask, if not the host of primary_conninfo.",
+                               "The host that fresh reads ask for the newest commit, if it is not "
+                               "the host in primary_conninfo.",
                                NULL,
                                &primary_host,
                                "",

@@ -212,7 +212,7 @@ after_commit(XLogRecPtr end, bool is_commit)
     } else if (end != InvalidXLogRecPtr && sync_wait_was_cancelled(end, is_commit)) {
         fence_cut("the wait for synchronous replication was cancelled");
     } else if (is_of_others) {
-        fence_cut("the standbys that the cluster relies on have not confirmed the commit");
+        fence_cut("the required synchronous standbys have not confirmed the commit");
     }
 }
 

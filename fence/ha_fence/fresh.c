@@ -106,18 +106,18 @@ why_not_fresh(void)
     case VERDICT_NO_PRIMARY:
         return "the cluster has no primary";
     case VERDICT_NOT_IN_FORCE:
-        return "fresh reads are not in force on this standby";
+        return "fresh reads are not enabled on this standby";
     case VERDICT_NO_ANSWER:
-        return "no primary with a lease answers this standby";
+        return "this standby cannot reach a working primary to check that it is up to date";
     case VERDICT_BEHIND:
         return fence_replay_look() == PULSE_REPLAY_PAUSED
-                   ? "replay is paused on this standby"
-                   : "this standby has not replayed the primary's newest commit";
+                   ? "WAL replay is paused on this standby"
+                   : "this standby has not replayed the primary's newest commit yet";
     case VERDICT_BLOCKED:
-        return "replay waits for a transaction on this standby, and it is this one";
+        return "your own transaction blocks WAL replay on this standby";
     default:
-        return is_watching ? SETTING " was not yet fresh when this message or snapshot began"
-                           : "this build of PostgreSQL does not let a read wait";
+        return is_watching ? SETTING " was set to fresh only after this query or transaction began"
+                           : "this build of PostgreSQL cannot make a read wait for WAL replay";
     }
 }
 
@@ -136,10 +136,10 @@ refuse_or_warn(void)
                 (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
                  errmsg("this read could be stale: %s", why_not_fresh()),
                  verdict_now() == VERDICT_NO_ANSWER && fence_asker_fault()[0] != '\0'
-                     ? errdetail("The last question failed: %s", fence_asker_fault())
+                     ? errdetail("The last request to the primary failed: %s", fence_asker_fault())
                      : 0,
-                 errhint("Try again, or on another server. SET " SETTING
-                         " = 'any' allows stale reads.")));
+                 errhint("Try again, or use another server. To allow reads that might be out of "
+                         "date, run SET " SETTING " = 'any'.")));
     }
     if (!is_warned) {
         is_warned = true;
@@ -479,7 +479,8 @@ fence_init_fresh(void)
 
     DefineCustomEnumVariable(SETTING,
                              "Whether a read on a standby sees every acknowledged commit.",
-                             "With fresh it does, or fails. With any it may see less.",
+                             "With fresh, a read sees every acknowledged commit or fails. With "
+                             "any, it may return older data.",
                              &standby_reads,
                              READS_ANY,
                              CHOICES,

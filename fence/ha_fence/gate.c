@@ -266,15 +266,18 @@ refuse(enum lease_fault fault)
     __atomic_add_fetch(&fence_shared->refused, 1, __ATOMIC_RELAXED);
     /* With reads open, the session is still of use. */
     fence_is_leaving = !fence_reads && fence_has_client();
-    ereport(ERROR,
-            (errcode(fault == LEASE_BAD_VERSION ? ERRCODE_FEATURE_NOT_SUPPORTED
-                                                : ERRCODE_READ_ONLY_SQL_TRANSACTION),
-             errmsg("this server may not acknowledge anything: %s (reign " UINT64_FORMAT ", %s)",
-                    lease_fault_text(fault),
-                    (uint64)(view.at != NULL ? view.at->reign : 0),
-                    deadline_text()),
-             errhint("It is not, or no longer, the primary of its cluster. Connect to the one "
-                     "that is.")));
+    ereport(
+        ERROR,
+        (errcode(fault == LEASE_BAD_VERSION ? ERRCODE_FEATURE_NOT_SUPPORTED
+                                            : ERRCODE_READ_ONLY_SQL_TRANSACTION),
+         errmsg("this server is not allowed to act as the primary: %s", lease_fault_text(fault)),
+         errdetail(
+             "A server needs a lease from its cluster to act as the primary (reign " UINT64_FORMAT
+             ", %s).",
+             (uint64)(view.at != NULL ? view.at->reign : 0),
+             deadline_text()),
+         errhint("Reconnect through a gateway or to the current primary. \"hactl status\" shows "
+                 "which server is the primary.")));
 }
 
 static inline void
@@ -338,7 +341,9 @@ fence_cut(const char *why)
 {
     if (cut_client()) {
         ereport(LOG_SERVER_ONLY,
-                (errmsg("ha_fence: connection cut without an acknowledgement: %s", why)));
+                (errmsg("ha_fence: closed a client connection without confirming its statement or "
+                        "commit: %s",
+                        why)));
     }
 }
 
@@ -398,7 +403,9 @@ fence_init_gate(void)
     fence_shared = at;
     fence_is_off = strcmp(fence_lease_file, PULSE_ONLY) == 0;
     if (fence_is_off) {
-        ereport(LOG, (errmsg("ha_fence: the fence is off: no lease is checked")));
+        ereport(LOG,
+                (errmsg("ha_fence: the fence is off, so PostgreSQL does not check whether it may "
+                        "act as the primary")));
         return;
     }
     (void)sigaction(LEASE_CUT_SIGNAL, &cut, NULL); /* every process of the server inherits it */

@@ -14,7 +14,8 @@
 #define ESCAPE '%'  /* then two hexadecimal digits */
 /* PgBouncer compares values without case, and sends them in the last client's encoding. */
 #define PLAIN "abcdefghijklmnopqrstuvwxyz0123456789_-$\", "
-#define HINT "Use SET LOCAL, ALTER ROLE ... SET, or the gateway's port for sessions."
+#define HINT                                                                                       \
+    "Use SET LOCAL or ALTER ROLE ... SET, or connect to the gateway's port with session pooling."
 
 #define FRAME_LEN (1 + 4 + (int)sizeof(POOLED_PREFIX POOLED_SETTING "99") + 1)
 #define PIECE_LEN (POOLED_MESSAGE_MAX - FRAME_LEN)
@@ -59,7 +60,7 @@ static const char *
 why_lost(const char *parameter, bool is_tracked)
 {
     if (parameter[0] != 0 && !is_tracked) {
-        return "That needs PgBouncer 1.20.";
+        return "Keeping this setting needs PgBouncer 1.20 or later.";
     }
     return strlen(parameter) > (size_t)VALUE_MAX ? "The value is too long." : NULL;
 }
@@ -67,11 +68,13 @@ why_lost(const char *parameter, bool is_tracked)
 static void
 tell_loss(int level, const char *name, const char *why)
 {
-    ereport(level,
-            (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-             errmsg("this port of the gateway cannot keep \"%s\" beyond the transaction", name),
-             errdetail("%s", why),
-             errhint(HINT)));
+    ereport(
+        level,
+        (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+         errmsg("this gateway port cannot keep the setting \"%s\" after the end of the transaction",
+                name),
+         errdetail("%s", why),
+         errhint(HINT)));
 }
 
 static struct parameters

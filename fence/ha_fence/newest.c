@@ -92,14 +92,15 @@ answer(void)
 void
 fence_init_newest(void)
 {
-    DefineCustomStringVariable(FENCE_NEWEST_SETTING,
-                               "Where the newest commit ends, for the standbys' fresh reads.",
-                               NULL,
-                               &unused_setting,
-                               "",
-                               PGC_INTERNAL,
-                               GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
-                               NULL,
-                               NULL,
-                               answer);
+    DefineCustomStringVariable(
+        FENCE_NEWEST_SETTING,
+        "The WAL position of the newest commit, which standbys need for fresh reads.",
+        NULL,
+        &unused_setting,
+        "",
+        PGC_INTERNAL,
+        GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
+        NULL,
+        NULL,
+        answer);
 }

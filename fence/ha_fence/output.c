@@ -65,7 +65,7 @@ may_leave(void)
         return true;
     }
     if (__atomic_load_n(&fence_shared->shows_unconfirmed, __ATOMIC_SEQ_CST) != 0 && !am_walsender) {
-        fence_cut("the shutdown has made a commit visible that no standby has confirmed");
+        fence_cut("the shutdown made a commit visible that no standby has confirmed");
         return false;
     }
     fault = fence_begin_send();
@@ -242,10 +242,10 @@ fence_authentication(Port *port, int status)
     /* With this code a client that knows several hosts tries the next one. */
     if (port->raddr.addr.ss_family != AF_UNIX && fence_is_active() &&
         fence_is_lapse(fence_await())) {
-        ereport(
-            FATAL,
-            (errcode(ERRCODE_CANNOT_CONNECT_NOW),
-             errmsg("this server accepts no connections: its lease as the primary has expired")));
+        ereport(FATAL,
+                (errcode(ERRCODE_CANNOT_CONNECT_NOW),
+                 errmsg("this server does not accept connections, because its lease (its "
+                        "permission to act as the primary) has expired")));
     }
     choose_marks();
     core = *PqCommMethods;

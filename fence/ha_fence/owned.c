@@ -60,7 +60,7 @@ fence_init_owned(void)
 {
     DefineCustomStringVariable("ha_fence.owned",
                                "Settings that ALTER SYSTEM may not set, from PostgreSQL 17 on.",
-                               "Names with blanks between them; one that ends in * is a prefix.",
+                               "Names separated by spaces. A name that ends in * is a prefix.",
                                &owned,
                                "",
                                PGC_SUSET,

@@ -65,7 +65,8 @@ refuse(const char *what)
         ereport(ERROR,
                 (errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
                  errmsg("permission denied: the replication role may not use %s", what),
-                 errhint("It is for Hawser's standbys. Create another role for other work.")));
+                 errhint("This role is reserved for Hawser's standbys. Create another role for "
+                         "other work.")));
     }
 }
 
@@ -214,16 +215,17 @@ fence_is_replicator(void)
 void
 fence_init_replicator(void)
 {
-    DefineCustomStringVariable("ha_fence.replication_role",
-                               "The role that may run no SQL but what copying a server needs.",
-                               NULL,
-                               &replication_role,
-                               "",
-                               PGC_SIGHUP,
-                               GUC_NOT_IN_SAMPLE,
-                               NULL,
-                               NULL,
-                               NULL);
+    DefineCustomStringVariable(
+        "ha_fence.replication_role",
+        "The role that may run only the SQL that is needed to copy a server.",
+        NULL,
+        &replication_role,
+        "",
+        PGC_SIGHUP,
+        GUC_NOT_IN_SAMPLE,
+        NULL,
+        NULL,
+        NULL);
     prev_authentication = ClientAuthentication_hook;
     ClientAuthentication_hook = confine_authentication;
 }

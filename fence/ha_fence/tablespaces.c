@@ -46,7 +46,10 @@ ask(const char *path)
     __atomic_store_n(&fence_shared->directory.question, question, __ATOMIC_RELEASE);
     while (answer >> 32 != question) {
         if (fence_now_ns() - began_ns > ANSWER_NS) {
-            ereport(WARNING, (errmsg("not all standbys have said whether they have \"%s\"", path)));
+            ereport(WARNING,
+                    (errmsg("could not check that the directory \"%s\" exists on all standbys, "
+                            "because some did not respond",
+                            path)));
             return;
         }
         CHECK_FOR_INTERRUPTS();
@@ -64,8 +67,8 @@ ask(const char *path)
                         LEASE_NAME_MAX,
                         (const char *)page->rooms[place].name,
                         path),
-                 errhint("Make that directory on each member first, in a volume where members "
-                         "are containers.")));
+                 errhint("Create that directory on every member first. If the members are "
+                         "containers, it must be on a volume.")));
     }
 }
 

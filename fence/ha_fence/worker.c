@@ -96,7 +96,7 @@ end_server(enum lease_fault fault)
     /* Whoever reads the log may be frozen; there must be time for what follows. */
     if (poll(&out, 1, 0) == 1 && (out.revents & POLLOUT) != 0) {
         ereport(LOG,
-                (errmsg("ha_fence: %s (reign " UINT64_FORMAT "): ended the server",
+                (errmsg("ha_fence: %s (reign " UINT64_FORMAT "): shutting down PostgreSQL",
                         lease_fault_text(fault),
                         (uint64)fence_shared->reign)));
     }
