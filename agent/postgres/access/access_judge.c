@@ -143,7 +143,7 @@ ask_server(const struct postgres *pg,
     if (pg_file_put(pg, path, &lines, err) != HA_OK ||
         write_question(pg, dir, kind, err) != HA_OK) {
         err->code = HA_EBUSY;
-        return err_prefix(err, "the lines cannot be checked");
+        return err_prefix(err, "cannot check the access rules");
     }
     answer = ask(pg, dir, said);
     if (answer == NULL && make_data(pg, dir, said)) {
@@ -155,7 +155,7 @@ ask_server(const struct postgres *pg,
 
         return err_set(err,
                        HA_EBUSY,
-                       "the lines cannot be checked in %.100s: %s",
+                       "cannot check the access rules in %.100s: %s",
                        dir,
                        plain(said + (len > 250 ? len - 250 : 0)));
     }

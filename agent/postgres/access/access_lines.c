@@ -79,12 +79,12 @@ fault_of_hba(const struct token *token, const char *rest)
         return NULL;
     }
     if (strcmp(token->text, "trust") == 0 && strstr(rest, ACCESS_TRUST_COMMENT) == NULL) {
-        return "trust lets clients in without a password; if that is meant, end the line with "
-               "\"# " ACCESS_TRUST_COMMENT "\"";
+        return "the method trust lets clients log in without a password; if you want that, end the "
+               "line with \"# " ACCESS_TRUST_COMMENT "\"";
     }
     if (names_radius_host(token->text)) {
-        return "PostgreSQL would not start while a name in radiusservers cannot be resolved; "
-               "allowed: IP addresses";
+        return "PostgreSQL would not start while a host name in radiusservers cannot be resolved; "
+               "use IP addresses instead";
     }
     return NULL;
 }
@@ -94,11 +94,12 @@ static const char *
 fault_of_ident(const struct token *token, unsigned major)
 {
     if (token->field == 0 && strcmp(token->text, "hawser") == 0) {
-        return "the agent logs in with the map hawser; allowed: any other name";
+        return "the map name hawser is reserved for the agent's logins; choose another name";
     }
     if (major < ACCESS_IDENT_VIEW_SINCE &&
         (token->text[0] == '/' || token->has_comma || strlen(token->text) >= OLD_TOKEN_MAX)) {
-        return "only PostgreSQL 15 and later can check this line; allowed: three plain names";
+        return "checking this line needs PostgreSQL 15 or later; use three plain names, without "
+               "regular expressions or lists";
     }
     return NULL;
 }
@@ -115,8 +116,8 @@ fault_of_any(const struct token *token)
     if (token->text[0] == '\0') {
         return "a name is empty"; /* PostgreSQL skips it, and counts the fields differently */
     }
-    return is_include ? "another file is included, which could change after this check; allowed: "
-                        "the lines and names themselves"
+    return is_include ? "including another file is not allowed, because that file could change "
+                        "after this check; write its lines or names here instead"
                       : NULL;
 }
 
@@ -149,11 +150,12 @@ fault_of(enum access_kind kind, const struct line *line, unsigned major)
         token.field += !token.has_comma;
     }
     if (fault == NULL && kind == ACCESS_IDENT && line->n_tokens > 0 && line->n_fields != 3) {
-        fault = "allowed: three fields, MAP SYSTEM-USER ROLE";
+        fault = "the line must have three fields: MAP SYSTEM-USER ROLE";
     }
     /* PostgreSQL would continue the line there, once the comment is gone. */
     if (fault == NULL && line->n_tokens > 0 && line->comment[-1] == '\\') {
-        fault = "a backslash ends it; allowed: one backslash that continues a line";
+        fault =
+            "the line ends with an extra backslash; use exactly one backslash to continue a line";
     }
     return fault;
 }
@@ -185,7 +187,7 @@ take_line(const char **at, struct line *line, unsigned *n_taken)
     line->text[len] = '\0';
     for (size_t i = 0; i < len; i++) {
         if ((unsigned char)line->text[i] < ' ' && line->text[i] != '\t') {
-            return "it has a control character; allowed: plain text";
+            return "the line contains a control character";
         }
     }
     split(line);

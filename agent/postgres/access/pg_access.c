@@ -30,8 +30,8 @@ static const struct source {
     const char *name; /* in messages */
     const char *copy; /* in the state directory */
 } SOURCES[] = {
-    {ACCESS_HBA, false, "the declared pg_hba", "accepted.declared.hba"},
-    {ACCESS_IDENT, false, "the declared pg_ident", "accepted.declared.ident"},
+    {ACCESS_HBA, false, "the configured pg_hba rules", "accepted.declared.hba"},
+    {ACCESS_IDENT, false, "the configured pg_ident maps", "accepted.declared.ident"},
     {ACCESS_HBA, true, "HA_HBA_FILE", "accepted.file.hba"},
     {ACCESS_IDENT, true, "HA_IDENT_FILE", "accepted.file.ident"},
 };
@@ -199,10 +199,10 @@ pg_access_read_hba_file(struct postgres *pg, struct err *err)
     }
     return err_set(err,
                    o->err.code,
-                   "HA_HBA_FILE: %.250s; this node has no earlier version of the file, and does "
-                   "not start without its lines: %s and deploy again, or unset HA_HBA_FILE",
+                   "HA_HBA_FILE: %.250s. This node cannot start, because it has no earlier valid "
+                   "version of the file. To start it, %s and deploy again, or unset HA_HBA_FILE",
                    o->err.text,
-                   o->is_passing ? "remove the cause" : "correct the file");
+                   o->is_passing ? "fix that error" : "correct the file");
 }
 
 static void
@@ -257,10 +257,10 @@ static const char *
 consequence(const struct pg_access *a, size_t i)
 {
     if (i == ACCESS_HBA && a->is_closed) {
-        return "this node rejects all clients meanwhile";
+        return "until this is fixed, this node rejects all clients";
     }
-    return a->outcomes[i].lines.len > 0 ? "its previous lines stay in force"
-                                        : "none of its lines is in force";
+    return a->outcomes[i].lines.len > 0 ? "the previous lines stay in effect"
+                                        : "none of these lines is in effect";
 }
 
 /* A server that runs keeps the lines that it has, even if those are none. One that has yet to start
@@ -316,7 +316,8 @@ put_in_force(struct postgres *pg)
         }
     }
     if (pg_hba_set_own(pg, &own[ACCESS_HBA], &own[ACCESS_IDENT])) {
-        pg_log(pg, LOG_LEVEL_INFO, "own_lines", "new pg_hba and pg_ident lines are in force");
+        pg_log(
+            pg, LOG_LEVEL_INFO, "own_lines", "applied the new pg_hba.conf and pg_ident.conf lines");
     }
     if (strncmp(a->problem, text_of(&problem), sizeof a->problem - 1) != 0) {
         (void)snprintf(a->problem, sizeof a->problem, "%s", text_of(&problem));

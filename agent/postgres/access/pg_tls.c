@@ -47,7 +47,8 @@ make_directory(const struct postgres *pg, struct err *err)
         return pg_file_fail(err, path);
     }
     if (!S_ISDIR(st.st_mode) || st.st_uid != geteuid()) {
-        return err_set(err, HA_EREFUSED, "%s is no directory of the agent's; remove it", path);
+        return err_set(
+            err, HA_EREFUSED, "%s is not a directory that belongs to the agent; remove it", path);
     }
     return chmod(path, 0755) == 0 ? HA_OK : pg_file_fail(err, path);
 }
@@ -154,8 +155,9 @@ pg_tls_problem(const struct postgres *pg)
 
     return pg->tls->refused_ms == 0 || since_ms >= RETRY_MS + ANSWER_MS
                ? NULL
-               : "PostgreSQL keeps its previous certificate and TLS settings: correct the setting "
-                 "or file that its log names, such as ssl_ca_file";
+               : "PostgreSQL could not load its new TLS settings, and keeps the previous "
+                 "certificate and settings. Correct the setting or file that its log mentions, "
+                 "such as ssl_ca_file";
 }
 
 void

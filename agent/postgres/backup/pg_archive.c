@@ -108,8 +108,9 @@ job_done(struct postgres *pg)
         pg_log(pg,
                LOG_LEVEL_WARN,
                "archive_refused",
-               "the archive takes other files, but not %s: the previous primary has probably "
-               "stored it. Compare it there with pg_wal/%s.refused, then remove that",
+               "the WAL archive accepts other files but refuses %s, probably because the previous "
+               "primary already stored it. Compare the archived file with pg_wal/%s.refused, then "
+               "delete the .refused file",
                a->job.refused,
                a->job.refused);
     }
@@ -120,7 +121,7 @@ job_done(struct postgres *pg)
         pg_log(pg,
                LOG_LEVEL_WARN,
                "wal_dropped",
-               "%u segments are left out of the archive, on request",
+               "%u WAL segments were dropped without being archived, as requested",
                (unsigned)a->job.n_dropped);
         a->job.n_dropped = 0;
         /* That removes their files, also if it outlasts the question. */
@@ -211,8 +212,8 @@ pg_archive_inherit(struct postgres *pg)
         pg_log(pg,
                LOG_LEVEL_ERROR,
                "archive_hole",
-               "the previous primary has not archived the WAL at %s, and this server does not "
-               "have it: take a new base backup",
+               "the WAL archive has a gap at %s: the previous primary did not archive that WAL, "
+               "and this server does not have it. Take a new base backup",
                lsn);
     }
 }

@@ -46,11 +46,11 @@ pg_backup_check(const struct postgres *pg, struct err *err)
 {
     for (size_t i = 0; pg->config.backup_repository[0] != '\0' && i < pg->user_conf->n; i++) {
         if (pg_backup_owns(pg->user_conf->settings[i].name)) {
-            return err_set(
-                err,
-                HA_EINVAL,
-                "HA_BACKUP: POSTGRESQL_CONF or its file sets %s; allowed: one of the two",
-                pg->user_conf->settings[i].name);
+            return err_set(err,
+                           HA_EINVAL,
+                           "HA_BACKUP manages WAL archiving, but POSTGRESQL_CONF or "
+                           "POSTGRESQL_CONF_FILE sets %s. Remove that setting, or unset HA_BACKUP",
+                           pg->user_conf->settings[i].name);
         }
     }
     return HA_OK;
@@ -185,7 +185,7 @@ note_restore(struct pg_job *job, void *data)
         memcpy(b->restore_failure, fetch->said, sizeof b->restore_failure);
         b->restore_at_ms = clock_ms() + RESTORE_PAUSE_MS;
         pg_log(job->pg, LOG_LEVEL_ERROR, "restore_failed", "%s", fetch->said);
-        return err_set(&job->err, HA_EFAILED, "restore: %s", fetch->said);
+        return err_set(&job->err, HA_EFAILED, "the restore failed: %s", fetch->said);
     }
     pg_log(job->pg, LOG_LEVEL_INFO, "restore", "restored %s", fetch->said);
     fetch->state = *b; /* the cluster's id may have become known meanwhile */
@@ -208,8 +208,12 @@ pg_backup_restore(struct pg_job *job, const char *data)
     const int64_t pause_ms = fetch.state.restore_at_ms - clock_ms();
 
     TRY(pg_job_pause(job, pause_ms > 0 ? (unsigned)pause_ms : 0));
-    pg_log(
-        job->pg, LOG_LEVEL_INFO, "restore", "restoring %s to %s", c->restore_from, c->restore_to);
+    pg_log(job->pg,
+           LOG_LEVEL_INFO,
+           "restore",
+           "restoring from the backup repository %s, with the target %s",
+           c->restore_from,
+           c->restore_to);
     TRY(run(job, argv, data, &fetch));
     TRY(pg_job_on_loop(job, note_restore, &fetch));
     /* The file goes with the data, so whichever member is the first primary can report it. */
@@ -275,11 +279,17 @@ pg_backup_clone(struct pg_job *job, const char *data, const struct pg_source *so
                           "clone", NULL};
     /* clang-format on */
 
-    pg_log(
-        job->pg, LOG_LEVEL_INFO, "clone", "copying the newest backup, then WAL from %s", job->from);
+    pg_log(job->pg,
+           LOG_LEVEL_INFO,
+           "clone",
+           "copying the newest backup from the repository, then the remaining WAL from %s",
+           job->from);
     TRY(run(job, argv, data, &fetch));
     if (job->status != 0) {
-        return err_set(&job->err, HA_EFAILED, "%s; pg_basebackup is next", fetch.said);
+        return err_set(&job->err,
+                       HA_EFAILED,
+                       "%s; the next attempt uses pg_basebackup instead of the backup repository",
+                       fetch.said);
     }
     pg_log(job->pg, LOG_LEVEL_INFO, "clone", "copied from the repository: %s", fetch.said);
     return HA_OK;

@@ -88,23 +88,24 @@ pg_source_identify(struct pg_job *job, uint64_t own, struct pg_source *out)
     if (major != pg->facts.version) {
         return err_set(err,
                        HA_EVERSION,
-                       "%s runs PostgreSQL %u, the programs here are of %u",
+                       "%s runs PostgreSQL %u, but this member has PostgreSQL %u",
                        job->from,
                        major,
                        (unsigned)pg->facts.version);
     }
     if (out->sysid == 0) {
-        return err_set(err, HA_ECORRUPT, "%s names no system identifier", job->from);
+        return err_set(err, HA_ECORRUPT, "%s did not report its system identifier", job->from);
     }
     if (own != 0 && own != out->sysid) {
-        return err_set(err,
-                       HA_EREFUSED,
-                       "%s has system identifier %llu, the data in %s have %llu: another cluster; "
-                       "move them away if this member is to join",
-                       job->from,
-                       (unsigned long long)out->sysid,
-                       pg->config.pgdata,
-                       (unsigned long long)own);
+        return err_set(
+            err,
+            HA_EREFUSED,
+            "this member's data belongs to another cluster: %s has the system identifier %llu, but "
+            "the data in %s has %llu. To let this member join, move that data away",
+            job->from,
+            (unsigned long long)out->sysid,
+            pg->config.pgdata,
+            (unsigned long long)own);
     }
     return HA_OK;
 }

@@ -202,7 +202,7 @@ run_habackup(struct pg_job *job,
     struct postgres *pg = job->pg;
     const struct postgres_config *c = &pg->config;
     const char *file = pg_job_format(job, "%s/source.history", c->run_dir);
-    char said[HA_ERR_TEXT_MAX] = "habackup was killed while it kept diverged commits";
+    char said[HA_ERR_TEXT_MAX] = "habackup was killed while it was saving diverged commits";
     char cases[PATH_MAX_HERE];
     char fork[LSN_TEXT_MAX];
     struct pg_text text = {0};
@@ -305,7 +305,10 @@ pg_diverged_check(const struct postgres *pg, struct err *err)
         pg_side_is_empty(pg->config.pgdata)) {
         return HA_OK;
     }
-    return err_set(err, HA_EREFUSED, "install habackup, and restart the agent");
+    return err_set(err,
+                   HA_EREFUSED,
+                   "cannot save diverged commits, because habackup is not installed. Install it, "
+                   "then restart the agent");
 }
 
 void

@@ -149,7 +149,7 @@ make_socket_dir(struct pg_job *job, struct initdb *in)
     const char *dir = in->socket_dir = pg_job_format(job, "%s/initdb", c->run_dir);
 
     if (strlen(dir) >= PG_SOCKET_PATH_MAX) {
-        return err_set(&job->err, HA_EINVAL, "%s: too long for a socket", dir);
+        return err_set(&job->err, HA_EINVAL, "%s: this path is too long for a Unix socket", dir);
     }
     if ((mkdir(dir, 0700) != 0 && errno != EEXIST) ||
         fchmodat(AT_FDCWD, dir, 0700, AT_SYMLINK_NOFOLLOW) != 0 ||
@@ -202,7 +202,8 @@ wait_for_server(struct pg_job *job)
     }
     TRY(pg_job_stop_server(job, 0));
     TRY(pg_job_check_status(job, "the temporary server"));
-    return err_set(&job->err, HA_EFAILED, "the temporary server ended before it answered");
+    return err_set(
+        &job->err, HA_EFAILED, "the temporary server exited before it accepted a connection");
 }
 
 /* Frees `sql`. 42P04: the database is there already, as "postgres" always is. */
@@ -253,7 +254,7 @@ make_data(struct pg_job *job, struct initdb *in)
     TRY(create_role_and_database(job, in));
     if (!job->pg->sees_server) {
         return err_set(
-            &job->err, HA_EFAILED, "the temporary server ended before the scripts began");
+            &job->err, HA_EFAILED, "the temporary server exited before the init scripts started");
     }
     if (!pg_scripts_exist(job->pg)) {
         TRY(pg_job_stop_server(job, SIGINT));
@@ -262,8 +263,10 @@ make_data(struct pg_job *job, struct initdb *in)
     TRY(pg_scripts_run(job, in->data, in->socket_dir));
     TRY(pg_job_stop_server(job, 0));
     if (job->status != 0) { /* its last lines may quote the scripts' rows by now */
-        return err_set(
-            &job->err, HA_EFAILED, "the temporary server ended with %d: see its log", job->status);
+        return err_set(&job->err,
+                       HA_EFAILED,
+                       "the temporary server exited with status %d; see its log",
+                       job->status);
     }
     return HA_OK;
 }

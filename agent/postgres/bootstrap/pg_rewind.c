@@ -68,7 +68,8 @@ wait_for_checkpoint(struct pg_job *job)
         if (clock_ms() > until_ms) {
             return err_set(&job->err,
                            HA_EREFUSED,
-                           "%s made no checkpoint since its promotion in 60 s",
+                           "cannot rewind yet, because %s did not complete its first checkpoint as "
+                           "the primary within 60 s",
                            job->from);
         }
         TRY(pg_job_pause(job, CHECKPOINT_PAUSE_MS));
@@ -104,7 +105,10 @@ recover_from_crash(struct pg_job *job)
                                 "template1",
                                 NULL};
 
-    pg_log(pg, LOG_LEVEL_INFO, "rewind", "crash recovery first, with nobody connected");
+    pg_log(pg,
+           LOG_LEVEL_INFO,
+           "rewind",
+           "running crash recovery before the rewind, without accepting connections");
     pg_postmaster_remove_stale_pid_file(pg);
     TRY(pg_job_run(job, &(struct pg_program){.argv = argv, .extra_env = C_LOCALE}));
     return pg_job_check_status(job, "crash recovery");
@@ -151,10 +155,11 @@ run_rewind(struct pg_job *job, const char *data, bool is_trial)
         TRY(pg_job_check_status(job, is_trial ? "pg_rewind --dry-run" : "pg_rewind"));
     }
     if (is_trial && run.is_unneeded) {
-        return err_set(&job->err,
-                       HA_EFAILED,
-                       "pg_rewind finds no divergence, but these data did leave %s's history",
-                       job->from);
+        return err_set(
+            &job->err,
+            HA_EFAILED,
+            "pg_rewind found nothing to undo, although this member's data has diverged from %s",
+            job->from);
     }
     return HA_OK;
 }
@@ -181,8 +186,11 @@ pg_rewind(struct pg_job *job)
     TRY(pg_source_identify(job, pg->facts.sysid, &source));
     TRY(pg_diverged_keep(job, &source)); /* before crash recovery, which writes WAL */
     if (source.has_other_wal) {
-        return err_set(
-            err, HA_EFAILED, "these data have left %s's WAL within a timeline", job->from);
+        return err_set(err,
+                       HA_EFAILED,
+                       "cannot rewind, because this member's WAL differs from that of %s within "
+                       "the same timeline",
+                       job->from);
     }
     TRY(wait_for_checkpoint(job));
     REQUIRE(source.is_diverged_kept, "diverged commits are kept before crash recovery or a rewind");

@@ -58,7 +58,7 @@ static const char RUN[] =
     "    now=$(hawser_lines \"$1\")\n"
     "    { grep -Fxv -e \"$2\" <<<\"$now\" || true; } | while IFS= read -r line; do\n"
     "        [ -z \"$line\" ] || printf \"$warning\" 'added a line to' \"$1\" \\\n"
-    "            \"to put the line in force: hactl $1 add ${line@Q}\"\n"
+    "            \"to apply the line, run: hactl $1 add ${line@Q}\"\n"
     "    done\n"
     "    [ -z \"$2\" ] || ! grep -Fxqv -e \"$now\" <<<\"$2\" || printf \"$warning\" 'removed lines from' \\\n"
     "        \"$1\" \"every role can log in with its password until you declare what is allowed, and \\\n"
@@ -226,9 +226,10 @@ pg_scripts_run(struct pg_job *job, const char *data, const char *socket_dir)
     /* Anybody may read the status, so it gets none of their output, which may quote rows. */
     return err_set(&job->err,
                    HA_EFAILED,
-                   "init script %s ended with %d: %s",
+                   "the init script %s exited with status %d: %s",
                    script.name,
                    job->status,
-                   job->status != 0 ? "its output is in the log"
-                                    : "it is sourced, and must not exit; make it executable");
+                   job->status != 0 ? "see its output in the log"
+                                    : "a script that is not executable is sourced, so it must not "
+                                      "call exit; make it executable");
 }

@@ -158,7 +158,8 @@ ask_end(struct comparison *c, uint64_t *lsn)
     for (unsigned i = 0;; i++) {
         TRY(pg_source_ask(c->job, "IDENTIFY_SYSTEM"));
         if (!pg_lsn_parse(pg_answer_get(&c->job->answer, 0, 2), lsn)) {
-            return err_set(&c->job->err, HA_ECORRUPT, "%s names no position", c->job->from);
+            return err_set(
+                &c->job->err, HA_ECORRUPT, "%s did not report its WAL position", c->job->from);
         }
         if (*lsn >= c->end_lsn || i == CATCH_UP_TRIES) {
             return HA_OK;
@@ -198,7 +199,7 @@ pg_shared_find_fork(struct pg_job *job,
     pg_log(job->pg,
            LOG_LEVEL_WARN,
            "diverged",
-           "from %s on, the WAL of timeline %u is not that of %s",
+           "starting at %s, this member's WAL on timeline %u differs from the WAL of %s",
            text,
            (unsigned)c.timeline,
            job->from);

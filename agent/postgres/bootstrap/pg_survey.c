@@ -66,8 +66,8 @@ pg_survey_name_unreadable(const char *from, const char *message, struct err *err
 
     (void)err_set(err,
                   HA_EREFUSED,
-                  "%s cannot read %.*s in PGDATA, so every base backup fails: chown it to "
-                  "PostgreSQL's user there, or remove it",
+                  "every base backup fails, because %s cannot read %.*s in PGDATA. On that member, "
+                  "chown it to PostgreSQL's user, or remove it",
                   from,
                   end == NULL ? 6 : (int)(end - name) + 1,
                   end == NULL ? "a file" : name);
@@ -99,14 +99,14 @@ check_places(const struct postgres *pg, const struct pg_answer *answer, struct e
         (wal[0] != '/' || pg_place_conflict(pg, wal) != NULL)) {
         return err_set(err,
                        HA_EREFUSED,
-                       "pg_wal must link to an absolute path apart from PGDATA; it links to %s",
+                       "pg_wal must link to an absolute path outside PGDATA, but it links to %s",
                        wal);
     }
     if (pg_place_has_mount(pg, mount, sizeof mount)) {
         return err_set(err,
                        HA_EREFUSED,
-                       "a disk is mounted in PGDATA: mount %s elsewhere; a base backup cannot "
-                       "replace a mount point",
+                       "a base backup cannot replace PGDATA, because a disk is mounted inside it. "
+                       "Mount %s somewhere else",
                        mount);
     }
     for (int i = 0; i < answer->n_rows; i++) {
@@ -119,8 +119,9 @@ check_places(const struct postgres *pg, const struct pg_answer *answer, struct e
         if (how != NULL) {
             return err_set(err,
                            HA_EREFUSED,
-                           "tablespace %s %s: move its tables, then drop it; at the primary: ALTER "
-                           "TABLE ... SET TABLESPACE pg_default, DROP TABLESPACE %s",
+                           "tablespace %s %s, so a base backup cannot copy it. On the primary, "
+                           "move its tables with ALTER TABLE ... SET TABLESPACE pg_default, then "
+                           "run DROP TABLESPACE %s",
                            name,
                            how,
                            name);
@@ -153,7 +154,7 @@ pg_survey(struct pg_job *job)
     if (answer->rc != HA_OK) {
         return err_set(&job->err,
                        answer->rc == HA_EREFUSED ? HA_EFAILED : answer->rc,
-                       "%s does not list its tablespaces: %s",
+                       "cannot get the list of tablespaces from %s: %s",
                        job->from,
                        answer->text);
     }
@@ -171,7 +172,7 @@ pg_survey(struct pg_job *job)
         pg_log(job->pg,
                LOG_LEVEL_INFO,
                "survey",
-               "%s does not report whether it can read all its files: %s",
+               "cannot check whether %s can read all its files: %s",
                job->from,
                answer->text);
     }

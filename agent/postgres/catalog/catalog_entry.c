@@ -172,14 +172,18 @@ add_option(struct catalog_entry *entry, const char *option, struct err *err)
         return refuse_unknown(entry, err);
     }
     if (KEYS[key].is_valid != NULL && !KEYS[key].is_valid(value)) {
-        return err_set(
-            err, HA_EINVAL, "%s has a wrong value; allowed: %s", KEYS[key].name, KEYS[key].allowed);
+        return err_set(err,
+                       HA_EINVAL,
+                       "%s has an invalid value; allowed: %s",
+                       KEYS[key].name,
+                       KEYS[key].allowed);
     }
     if (!KEYS[key].is_list && catalog_entry_get(entry, key, 0) != NULL) {
-        return err_set(err, HA_EINVAL, "%s is given twice; allowed: once", KEYS[key].name);
+        return err_set(err, HA_EINVAL, "%s is given twice; remove one of them", KEYS[key].name);
     }
     if (entry->n == CATALOG_OPTIONS_MAX) {
-        return err_set(err, HA_EINVAL, "too many options; allowed: %d", CATALOG_OPTIONS_MAX);
+        return err_set(
+            err, HA_EINVAL, "too many options; allowed: at most %d", CATALOG_OPTIONS_MAX);
     }
     entry->options[entry->n].key = (uint8_t)key;
     entry->options[entry->n++].at = (uint16_t)(value - entry->values);
@@ -200,11 +204,14 @@ check_role(const struct catalog_entry *entry, struct catalog_own_roles own, stru
     const char *group;
 
     if (is_hawsers(entry->name, own)) {
-        return err_set(err, HA_EINVAL, "Hawser itself manages this role; allowed: any other");
+        return err_set(err, HA_EINVAL, "Hawser manages this role itself; choose another name");
     }
     if (strncmp(entry->name, "pg_", 3) == 0 || strcmp(entry->name, "public") == 0 ||
         strcmp(entry->name, "none") == 0) {
-        return err_set(err, HA_EINVAL, "PostgreSQL reserves public, none and names with pg_");
+        return err_set(
+            err,
+            HA_EINVAL,
+            "PostgreSQL reserves the names public and none, and names that begin with pg_");
     }
     for (size_t i = 0; (group = catalog_entry_get(entry, CATALOG_MEMBER_OF, i)) != NULL; i++) {
         if (is_hawsers(group, own)) {
@@ -213,7 +220,7 @@ check_role(const struct catalog_entry *entry, struct catalog_own_roles own, stru
     }
     if (catalog_entry_get(entry, CATALOG_PASSWORD_FILE, 0) != NULL &&
         catalog_entry_get(entry, CATALOG_VERIFIER, 0) != NULL) {
-        return err_set(err, HA_EINVAL, "password_file and verifier are both given; allowed: one");
+        return err_set(err, HA_EINVAL, "use either password_file or verifier, not both");
     }
     return HA_OK;
 }
@@ -224,11 +231,14 @@ check_database(const struct catalog_entry *entry, struct catalog_own_roles own, 
     const char *owner = catalog_entry_get(entry, CATALOG_OWNER, 0);
 
     if (strcmp(entry->name, "template0") == 0 || strcmp(entry->name, PG_SPARE_DATABASE) == 0) {
-        return err_set(err, HA_EINVAL, "PostgreSQL's templates cannot be declared");
+        return err_set(err, HA_EINVAL, "Hawser does not manage PostgreSQL's template databases");
     }
     if (strcmp(entry->name, PG_USUAL_DATABASE) == 0 &&
         (owner != NULL || catalog_entry_get(entry, CATALOG_CONNECTION_LIMIT, 0) != NULL)) {
-        return err_set(err, HA_EINVAL, "agents log in to this database; allowed: only extensions");
+        return err_set(err,
+                       HA_EINVAL,
+                       "you cannot set the owner or connection limit of this database, because the "
+                       "agents log in to it; you can add extensions");
     }
     if (owner != NULL && strcmp(owner, own.superuser) != 0 && is_hawsers(owner, own)) {
         return err_set(err, HA_EINVAL, "owner=%s: Hawser itself manages that role", owner);
@@ -252,7 +262,7 @@ catalog_entry_read(const struct document_entry *from,
     out->n = 0;
     (void)snprintf(out->name, sizeof out->name, "%s", from->name);
     if (!is_name(from->name)) {
-        return err_set(err, HA_EINVAL, "allowed: " A_NAME);
+        return err_set(err, HA_EINVAL, "invalid name; allowed: " A_NAME);
     }
     while (*(at += strspn(at, " ")) != '\0') {
         char *option = out->values + used;

@@ -26,8 +26,8 @@ compare(const char *password, char verifier[CATALOG_VERIFIER_MAX], struct err *e
                ? HA_OK
                : err_set(err,
                          HA_EINVAL,
-                         "the password has characters that SCRAM normalizes; allowed: Unicode's "
-                         "form NFKC, or a verifier");
+                         "the password contains characters that SCRAM would change (normalize); "
+                         "convert it to Unicode form NFKC, or give a verifier instead");
 }
 
 int
@@ -43,7 +43,11 @@ catalog_password_compare(const char *path, char verifier[CATALOG_VERIFIER_MAX], 
     const size_t len = strcspn(text, "\r\n");
 
     if (len == 0 || len > PASSWORD_MAX || len + strspn(text + len, "\n \t") != size) {
-        rc = err_set(err, HA_EINVAL, "%s: allowed: one line of 1 to %d bytes", path, PASSWORD_MAX);
+        rc = err_set(err,
+                     HA_EINVAL,
+                     "%s: the password file must contain one line of 1 to %d bytes",
+                     path,
+                     PASSWORD_MAX);
     } else {
         text[len] = '\0';
         rc = compare(text, verifier, err);

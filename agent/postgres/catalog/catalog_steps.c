@@ -305,8 +305,8 @@ refuse_to_convert(struct pg_text *sql,
     return seen->n_rows == 0 ? HA_OK
                              : err_set(err,
                                        HA_EREFUSED,
-                                       "the database exists with %s, and PostgreSQL cannot change "
-                                       "that; declare what it has",
+                                       "the database already exists with %s, and PostgreSQL cannot "
+                                       "change that; configure the existing value instead",
                                        pg_answer_get(seen, 0, 0));
 }
 
@@ -338,17 +338,19 @@ correct_extension(struct pg_text *sql,
         return HA_OK;
     }
     if (target[0] == '\0') {
-        return err_set(err, HA_EREFUSED, "not available: the image must have its package");
+        return err_set(
+            err, HA_EREFUSED, "this extension is not installed; add its package to the image");
     }
     if (needed[0] != '\0') {
-        return err_set(err, HA_EREFUSED, "it requires %s: declare that extension first", needed);
+        return err_set(
+            err, HA_EREFUSED, "it requires the extension %s, so add that extension first", needed);
     }
     if (unsafe[0] != '\0') {
         return err_set(err,
                        HA_EREFUSED,
-                       "it is not a trusted extension, and would run as a superuser in schema %s, "
-                       "where other roles can have objects; name another extension_schema, or "
-                       "create it by hand",
+                       "it is not a trusted extension, so it would run as a superuser in schema "
+                       "%s, where other roles can have objects. Choose another extension_schema, "
+                       "or create the extension manually",
                        unsafe);
     }
     add_literal(sql, "SET LOCAL hawser.owner = 'none'; SET LOCAL hawser.extension = ", value);

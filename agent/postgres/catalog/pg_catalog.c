@@ -189,7 +189,7 @@ on_corrected(void *data, const struct pg_answer *answer)
         pg_log(pg,
                LOG_LEVEL_INFO,
                "catalog",
-               "%s \"%s\": %s is now as declared",
+               "%s \"%s\": applied the configured %s",
                document_section_name(c->entry.section),
                c->entry.name,
                step);

@@ -169,8 +169,8 @@ on_collations(void *data, const struct pg_answer *answer)
         pg_log(pg,
                LOG_LEVEL_ERROR,
                "collation",
-               "the collation version of database %s differs: indexes on text may give wrong "
-               "answers here (hactl status says what to do)",
+               "the collation version of database %s has changed, so indexes on text columns may "
+               "give wrong results on this member. Run hactl status to see how to fix it",
                found);
     }
     end_round(pg, found);

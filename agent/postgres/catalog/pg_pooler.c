@@ -88,7 +88,7 @@ has_worked(struct postgres *pg, const struct pg_answer *answer)
                LOG_LEVEL_WARN,
                "pooler_access",
                "logins through gateways may fail: cannot update %s%s: %s",
-               p->entered != NULL ? "database " : "their roles",
+               p->entered != NULL ? "database " : "the gateways' roles",
                p->entered != NULL ? p->entered->name : "",
                answer->text);
     }

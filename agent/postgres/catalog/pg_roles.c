@@ -87,9 +87,9 @@ on_changed(void *data, const struct pg_answer *answer)
 {
     static const char *const DONE[ROLE_COUNT] = {
         [ROLE_REPLICATION] =
-            "it may log in and replicate now; set the password that the environment has",
-        [ROLE_SUPERUSER] = "set the password that the environment has",
-        [ROLE_SPARE] = "created, for when the superuser cannot log in",
+            "allowed it to log in and replicate, and set its password to the configured secret",
+        [ROLE_SUPERUSER] = "set its password to the configured secret",
+        [ROLE_SPARE] = "created as a fallback, in case the superuser cannot log in",
     };
     struct postgres *pg = data;
     struct pg_roles *r = pg->roles;

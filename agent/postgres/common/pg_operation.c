@@ -111,7 +111,7 @@ pg_op_check_canceled(struct postgres *pg)
         return false;
     }
     if (pg->postmaster.child == NULL && pg->tool.child == NULL && pg->jobs[PG_JOB_DATA] == NULL) {
-        pg_op_finish(pg, HA_ECANCELED, "%s", "cut short");
+        pg_op_finish(pg, HA_ECANCELED, "%s", "interrupted");
     }
     return true;
 }

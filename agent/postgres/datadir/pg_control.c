@@ -189,7 +189,7 @@ file_read(const char *pgdata, struct file *file, struct err *err)
     (void)close(fd);
     span_end(begun, "reading %s", path);
     if (len < (ssize_t)offsetof(struct head, state) || file->head.sysid == 0) {
-        return err_set(err, HA_ECORRUPT, "%s: no system identifier in it", path);
+        return err_set(err, HA_ECORRUPT, "%s: the file contains no system identifier", path);
     }
     return HA_OK;
 }

@@ -62,8 +62,11 @@ on_controldata(struct postgres *pg, int status)
     struct err err = {0};
 
     if (status != 0) {
-        (void)err_set(
-            &err, HA_ECORRUPT, "pg_controldata ended with %d: %.300s", status, pg->tool.output);
+        (void)err_set(&err,
+                      HA_ECORRUPT,
+                      "pg_controldata exited with status %d: %.300s",
+                      status,
+                      pg->tool.output);
     }
     if (status != 0 || pg_control_parse(pg->tool.output, &control, &err) != HA_OK) {
         pg_log(pg, LOG_LEVEL_ERROR, "damaged", "%s: %s", pg->config.pgdata, err.text);
@@ -87,7 +90,8 @@ look_around(struct postgres *pg, struct pg_facts *f)
         pg_log(pg,
                LOG_LEVEL_WARN,
                "data_beside",
-               "%s is a data directory, but PGDATA is %s, which is empty",
+               "found a PostgreSQL data directory at %s, but PGDATA is %s, which is empty. Check "
+               "that PGDATA is correct",
                found.paths[i],
                pg->config.pgdata);
     }

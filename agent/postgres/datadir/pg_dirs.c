@@ -72,7 +72,11 @@ open_up(struct postgres *pg, const char *path, int access_mode, mode_t more, str
     }
     if (geteuid() != 0 || stat(path, &st) != 0 || chown(path, (uid_t)-1, pg->config.gid) != 0 ||
         chmod(path, (st.st_mode & 07777) | more) != 0) {
-        return err_set(err, HA_EREFUSED, "%s: user %s may not use it", path, pg->paths.os_user);
+        return err_set(err,
+                       HA_EREFUSED,
+                       "%s: the user %s has no permission to use this directory",
+                       path,
+                       pg->paths.os_user);
     }
     pg_log(pg,
            LOG_LEVEL_INFO,
@@ -112,7 +116,7 @@ pg_dirs_close_data(struct postgres *pg)
         pg_log(pg,
                LOG_LEVEL_WARN,
                "path_permissions",
-               "%s was open to other users: closed",
+               "%s was accessible to other users, so their permissions were removed",
                pg->config.pgdata);
     }
 }
@@ -128,7 +132,11 @@ pg_dirs_check_above(const struct postgres *pg, struct err *err)
         /* An access list may allow what the mode does not; an agent that is not root has passed. */
         if (geteuid() == 0 && access(path, F_OK) == 0 && !pg_dirs_may_access(pg, path, X_OK) &&
             getxattr(path, "system.posix_acl_access", NULL, 0) <= 0) {
-            return err_set(err, HA_EREFUSED, "no way to PGDATA: chmod a+x %s", path);
+            return err_set(err,
+                           HA_EREFUSED,
+                           "PostgreSQL's user cannot reach PGDATA because of a parent directory's "
+                           "permissions. Run: chmod a+x %s",
+                           path);
         }
         *slash = '/';
     }
@@ -151,8 +159,9 @@ pg_dirs_check_leftovers(struct postgres *pg, bool is_standby, struct err *err)
     } else if (!is_standby && access(path, F_OK) == 0) {
         return err_set(err,
                        HA_EREFUSED,
-                       "if it is left over: rm $PGDATA/recovery.signal; "
-                       "else finish that recovery without the agent first");
+                       "cannot start as the primary, because PGDATA contains recovery.signal. If "
+                       "that file is a leftover, run: rm $PGDATA/recovery.signal. Otherwise finish "
+                       "that recovery without the agent first");
     }
     return HA_OK;
 }

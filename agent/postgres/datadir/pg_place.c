@@ -77,10 +77,10 @@ pg_place_conflict(const struct postgres *pg, const char *location)
     static const struct {
         const char *behind;
         const char *text;
-    } SIDES[] = {{"", "lies in PGDATA"},
-                 {".new", "lies in PGDATA.new"},
-                 {".old", "lies in PGDATA.old"},
-                 {".old.", "lies in PGDATA.old"}};
+    } SIDES[] = {{"", "is inside PGDATA"},
+                 {".new", "is inside PGDATA.new"},
+                 {".old", "is inside PGDATA.old"},
+                 {".old.", "is inside PGDATA.old"}};
     char name[PG_PATH_MAX + 16];
     char place[PATH_MAX];
     char side[PATH_MAX];
@@ -95,7 +95,7 @@ pg_place_conflict(const struct postgres *pg, const char *location)
         }
     }
     resolve(pg->config.pgdata, side, sizeof side);
-    return pg_place_is_in(side, place) ? "holds PGDATA" : NULL;
+    return pg_place_is_in(side, place) ? "contains PGDATA" : NULL;
 }
 
 /* "\040" is a blank: so the kernel writes what would end a field. */

@@ -168,8 +168,10 @@ int
 pg_side_make(struct postgres *pg, const char *side, const char *word, struct err *err)
 {
     if (has_link(side)) {
-        return err_set(
-            err, HA_EREFUSED, "%s is a symbolic link, or has one as its data: remove it", side);
+        return err_set(err,
+                       HA_EREFUSED,
+                       "%s, or the data directory in it, is a symbolic link. Remove it",
+                       side);
     }
     if (mkdir(side, 0700) != 0 && errno != EEXIST) {
         return pg_side_fail(err, "mkdir", side);
@@ -233,8 +235,8 @@ pg_side_check_old(const struct pg_side_paths *p, struct err *err)
     }
     return err_set(err,
                    HA_EREFUSED,
-                   "%s is in the way: it holds data that were replaced earlier, and %s.1 cannot be "
-                   "removed; remove both",
+                   "cannot set the current data aside, because %s still contains data that was "
+                   "replaced earlier, and %s.1 cannot be removed. Remove both directories",
                    p->old,
                    p->old);
 }
@@ -261,7 +263,7 @@ pg_side_move_out(struct postgres *pg,
     if (rc != HA_OK) {
         return rc;
     }
-    pg_log(pg, LOG_LEVEL_INFO, "swap", "moving what is in %s to %s", pgdata, p->old_data);
+    pg_log(pg, LOG_LEVEL_INFO, "swap", "moving the contents of %s to %s", pgdata, p->old_data);
     if (p->is_inside) {
         if (mkdir(p->old_data, 0700) != 0 && errno != EEXIST) {
             return pg_side_fail(err, "mkdir", p->old_data);

@@ -63,8 +63,10 @@ finish_pending(struct postgres *pg,
 static int
 refuse_foreign(const char *side, struct err *err)
 {
-    return err_set(
-        err, HA_EREFUSED, "%s is in the way: move it away; the agent did not make it", side);
+    return err_set(err,
+                   HA_EREFUSED,
+                   "the agent needs the path %s, but something else is already there. Move it away",
+                   side);
 }
 
 int
@@ -208,8 +210,8 @@ pg_swap_prepare(struct postgres *pg, struct err *err)
     if (lstat(pg->config.pgdata, &st) == 0 && S_ISLNK(st.st_mode)) {
         return err_set(err,
                        HA_EREFUSED,
-                       "%s has become a symbolic link: remove it, or restart the agent if it is "
-                       "yours",
+                       "%s has become a symbolic link. If you created the link, restart the agent. "
+                       "Otherwise remove the link",
                        pg->config.pgdata);
     }
     TRY(pg_dirs_check_above(pg, err));

@@ -139,12 +139,13 @@ removal_end(struct pg_job *job, const struct removal *r)
     bool has_old = pg_side_has_old(job->pg);
 
     if (r->stuck != 0) {
-        pg_log(job->pg,
-               LOG_LEVEL_WARN,
-               "swap",
-               "%s: an older copy could not be moved or removed: %s; it is tried again",
-               r->paths.old,
-               strerror(r->stuck));
+        pg_log(
+            job->pg,
+            LOG_LEVEL_WARN,
+            "swap",
+            "%s: could not move or remove an older copy of the data: %s. The agent will try again",
+            r->paths.old,
+            strerror(r->stuck));
     }
     TRY(pg_job_on_loop(job, report_has_old, &has_old));
     return pg_job_pause(job, 0);
@@ -205,7 +206,8 @@ discard(struct pg_job *job)
     pg_log(job->pg,
            LOG_LEVEL_INFO,
            "swap",
-           "the new data are streaming: keeping %u of the replaced directories",
+           "the rebuilt standby is streaming; keeping up to %u of the replaced data directories "
+           "(HA_KEEP_OLD)",
            job->pg->config.variables.keep_old);
     removal_begin(job->pg, &r);
     rotate(&r, r.keep);
@@ -341,8 +343,9 @@ pg_swap_make_room(struct pg_job *job, const struct pg_room *need, bool *needs_da
     pg_log(pg,
            LOG_LEVEL_WARN,
            "no_room",
-           "no room for a base backup next to %s (system %llu), which needs %llu MB on the disk of "
-           "%s: removing old copies if that helps, and the old data if it is not enough",
+           "not enough disk space for a base backup next to %s (system identifier %llu): it needs "
+           "%llu MB on the disk of %s. If that helps, the agent removes older copies first, and "
+           "then this member's old data",
            pg->config.pgdata,
            (unsigned long long)pg->facts.sysid,
            (unsigned long long)(disk->bytes >> 20),
@@ -355,8 +358,8 @@ pg_swap_make_room(struct pg_job *job, const struct pg_room *need, bool *needs_da
     if (is_useless) {
         return err_set(&job->err,
                        HA_ENOSPC,
-                       "free %llu MB for a base backup on the disk of %s; removing the old data "
-                       "would not be enough, so they are kept",
+                       "not enough disk space for a base backup: free %llu MB on the disk of %s. "
+                       "The old data was kept, because removing it would not be enough",
                        (unsigned long long)(pg_room_missing(disk) >> 20) + 1,
                        disk->path);
     }
@@ -364,7 +367,11 @@ pg_swap_make_room(struct pg_job *job, const struct pg_room *need, bool *needs_da
         *needs_data = true;
         return HA_OK;
     }
-    pg_log(pg, LOG_LEVEL_WARN, "no_room", "removing the data in %s", pg->config.pgdata);
+    pg_log(pg,
+           LOG_LEVEL_WARN,
+           "no_room",
+           "removing the old data in %s to free disk space for the new copy",
+           pg->config.pgdata);
     pg_side_paths(pg, &paths);
     TRY(pg_side_move_out(pg, &paths, "kept", &job->err));
     pg_data_report_moved(job, PG_DATA_EMPTY);

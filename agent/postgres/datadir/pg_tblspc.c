@@ -127,12 +127,12 @@ pg_tblspc_side(const struct postgres *pg,
         rc = EACCES;
     }
     if (rc != 0) {
-        return err_set(
-            err,
-            HA_EREFUSED,
-            "cannot write to %.200s: %s; make that directory, owned by PostgreSQL's user",
-            path,
-            strerror(rc));
+        return err_set(err,
+                       HA_EREFUSED,
+                       "cannot write to %.200s: %s. Create that directory, and make PostgreSQL's "
+                       "user its owner",
+                       path,
+                       strerror(rc));
     }
     (void)snprintf(out, PG_PATH_MAX, "%.900s/" OWN_PREFIX "%08x", path, (unsigned)tag);
     return HA_OK;
@@ -366,18 +366,17 @@ pg_tblspc_check_rewind(const struct postgres *pg, struct err *err)
         if (pg_place_conflict(pg, target) != NULL) {
             rc = err_set(err,
                          HA_EFAILED,
-                         "the tablespace at %.200s %s, which pg_rewind cannot take aside",
+                         "cannot rewind, because the tablespace at %.200s %s",
                          target,
                          pg_place_conflict(pg, target));
         } else if (has_stranger(target, version, stranger)) {
             /* It makes all that it finds there equal to the source's. */
-            rc =
-                err_set(err,
-                        HA_EFAILED,
-                        "pg_rewind would remove %.100s, which lies in the tablespace at %.200s and "
-                        "is not its own",
-                        stranger,
-                        target);
+            rc = err_set(err,
+                         HA_EFAILED,
+                         "cannot rewind, because pg_rewind would delete %.100s, which is in the "
+                         "tablespace directory %.200s but does not belong to this server",
+                         stranger,
+                         target);
         }
     }
     if (dir != NULL) {

@@ -71,8 +71,9 @@ read_stage(const char *side, uint64_t *number, uint8_t *stage, struct err *err)
         *number = *stage = 0;
         return err_set(err,
                        HA_ECORRUPT,
-                       "%s/" STAGE_FILE " is not one of an upgrade; allowed: a number and a stage. "
-                       "Restore it, or move PGDATA and this directory away",
+                       "%s/" STAGE_FILE
+                       " is damaged: it must contain an upgrade's number and stage. Restore the "
+                       "file, or move PGDATA and this directory away",
                        side);
     }
     return HA_OK;
@@ -115,7 +116,7 @@ upgrade_dirs_read(const struct postgres *pg, struct upgrade_disk *disk, struct e
 static int
 refuse(const char *side, struct err *err)
 {
-    return err_set(err, HA_EREFUSED, "move away what is in the way: %s", side);
+    return err_set(err, HA_EREFUSED, "the upgrade needs this path, so move it away: %s", side);
 }
 
 int

@@ -96,7 +96,8 @@ note_illness(struct postgres *pg, bool is_ill, const char *why)
                is_ill ? LOG_LEVEL_WARN : LOG_LEVEL_INFO,
                "canary",
                "%s%s",
-               is_ill ? "no commit: " : "commits again",
+               is_ill ? "the health check's test write does not complete: "
+                      : "the health check's test write works again",
                is_ill ? why : "");
     }
 }
@@ -128,7 +129,7 @@ tell_beat(struct postgres *pg)
     }
     if (own->began_ns != 0 && uv_hrtime() - own->began_ns > timeout_ms(pg) * UINT64_C(1000000)) {
         probe.is_done = false;
-        note_illness(pg, true, "WAL that was written is not flushed");
+        note_illness(pg, true, "WAL was written, but is not flushed to disk");
         tell(pg, &probe);
         return true;
     }
@@ -306,9 +307,9 @@ host_done(struct postgres *pg)
         pg_log(pg,
                LOG_LEVEL_WARN,
                "stuck_process",
-               probe->n_stuck != 0 ? "%u of its processes do not run on, among them %d "
-                                     "(state %c)"
-                                   : "%u of its processes are stuck",
+               probe->n_stuck != 0
+                   ? "%u PostgreSQL processes are stuck, including process %d (state %c)"
+                   : "PostgreSQL's processes are running again (%u are stuck)",
                (unsigned)probe->n_stuck,
                (int)c->job.stuck_pid,
                c->job.stuck_state != 0 ? c->job.stuck_state : '?');

@@ -176,7 +176,8 @@ gives_up(struct postgres *pg, unsigned *n_tries, const char *why)
     if (++*n_tries < TRIES_MAX) {
         return false;
     }
-    pg_log(pg, LOG_LEVEL_WARN, "damage_unclear", "a hint of damage cannot be checked: %s", why);
+    pg_log(
+        pg, LOG_LEVEL_WARN, "damage_unclear", "cannot check a suspected data corruption: %s", why);
     return true;
 }
 
@@ -195,7 +196,8 @@ on_judged(struct postgres *pg, int rc, const char *text)
     if (was_confirmed && (rc != HA_OK || found->text[0] != '\0')) {
         d->recheck_at_ms = uv_now(pg->config.loop) + RECHECK_MS;
     } else if (was_confirmed) {
-        pg_log(pg, LOG_LEVEL_INFO, "damage_gone", "this is over: %s", p->text);
+        pg_log(
+            pg, LOG_LEVEL_INFO, "damage_gone", "this corruption is no longer present: %s", p->text);
         drop(d, d->judged);
         publish(pg);
     } else if (rc == HA_OK && found->text[0] != '\0') {

@@ -34,9 +34,9 @@ pg_restore_on_beat(struct postgres *pg, const struct pulse *beat)
         pg_log(pg,
                LOG_LEVEL_ERROR,
                "restore_hangs",
-               "restore_command has not returned for %llu s: PostgreSQL is killed, and runs "
-               "without it until its next restart. Check the archive, and give the command a "
-               "time limit",
+               "restore_command has been hanging for %llu s, so the agent kills PostgreSQL. "
+               "PostgreSQL then runs without restore_command until its next restart. Check the WAL "
+               "archive, and add a timeout to the command",
                (unsigned long long)((now - r->since_ms) / 1000));
         pg_child_kill(pg->postmaster.child);
     }

@@ -67,7 +67,7 @@ ask_lsn(struct pg_job *job, const char *sql, uint64_t *out)
     TRY(pg_verify_ask(job, sql));
     return pg_lsn_parse(pg_answer_get(&job->answer, 0, 0), out)
                ? HA_OK
-               : err_set(&job->err, HA_EINVAL, "a server names no position in its WAL");
+               : err_set(&job->err, HA_EINVAL, "a server did not report its WAL position");
 }
 
 /* --- the own files --- */

@@ -299,7 +299,7 @@ look_at_login(struct pg_job *job, const struct pg_suspect *s, struct pg_finding 
     TRY(pg_verify_enter(job, db.name));
     TRY(pg_job_ask(job, "SELECT", QUESTION_MS));
     if (job->answer.login_fault == PG_LOGIN_DATA) {
-        (void)snprintf(out->text, sizeof out->text, "database %.30s cannot be entered", db.name);
+        (void)snprintf(out->text, sizeof out->text, "cannot connect to database %.30s", db.name);
         return HA_OK;
     }
     return job->answer.login_fault == PG_LOGIN_LOCALE ? HA_OK : check_answer(job);

@@ -159,7 +159,7 @@ on_wake(uv_async_t *wake)
 static int
 check_cancel(struct pg_runner *r)
 {
-    return r->is_canceled ? err_set(&r->job.err, HA_ECANCELED, "cut short") : HA_OK;
+    return r->is_canceled ? err_set(&r->job.err, HA_ECANCELED, "interrupted") : HA_OK;
 }
 
 static int
@@ -423,7 +423,7 @@ pg_job_check_status(struct pg_job *job, const char *what)
         return HA_OK;
     }
     (void)pg_job_on_loop(job, keep_tail, runner_of(job)->tail);
-    return err_set(&job->err, HA_EFAILED, "%s ended with %d: ", what, job->status);
+    return err_set(&job->err, HA_EFAILED, "%s exited with status %d: ", what, job->status);
 }
 
 /* These two run while the job's thread may be awake, so they leave the job alone. */

@@ -142,7 +142,8 @@ pg_postmaster_remove_stale_pid_file(struct postgres *pg)
         pg_log(pg,
                LOG_LEVEL_WARN,
                "started_by_hand",
-               "ending a server that this agent did not start: use hactl restart");
+               "stopping a PostgreSQL server that this agent did not start. To restart PostgreSQL, "
+               "use hactl restart");
         (void)kill(pid, SIGQUIT);
     } else if (unlink(path) == 0) {
         pg_log(pg, LOG_LEVEL_INFO, "stale_pid_file", "%s removed", path);

@@ -42,9 +42,10 @@ on_answer(void *data, const struct pg_answer *answer)
         pg_log(pg,
                pg->settings.is_feedback_suspended ? LOG_LEVEL_WARN : LOG_LEVEL_INFO,
                "feedback",
-               "the default of hot_standby_feedback is %s",
+               "the default of hot_standby_feedback is now %s",
                pg->settings.is_feedback_suspended
-                   ? "off: a transaction or a halted replay has held back vacuum for too long"
+                   ? "off, because a long transaction or a stalled WAL replay on this standby has "
+                     "blocked vacuum for too long"
                    : "on again");
         pg_settings_renew(pg);
     }

@@ -214,7 +214,7 @@ on_look(void *data, const struct pg_answer *answer)
             pg_log(pg,
                    LOG_LEVEL_INFO,
                    "slot_sync",
-                   "logical decoding %s for %s",
+                   "logical replication from this server %s for the standby with the slot %s",
                    is_named ? "waits" : "no longer waits",
                    s->name);
         }

@@ -132,7 +132,11 @@ on_done(struct postgres *pg, int rc, const char *text)
 {
     pg->prewarm->due_ms = uv_now(pg->config.loop) + pg->prewarm->pause_s * 1000;
     if (rc != HA_OK && rc != HA_ECANCELED) {
-        pg_log(pg, LOG_LEVEL_WARN, "prewarm", "the list of buffers was not read: %s", text);
+        pg_log(pg,
+               LOG_LEVEL_WARN,
+               "prewarm",
+               "cannot prewarm the cache, because the list of cached pages could not be read: %s",
+               text);
     }
 }
 

@@ -150,7 +150,10 @@ slots_rescue(struct postgres *pg, struct lost_slots *lost, struct err *err)
     if (is_kept && (!pg->facts.is_shut_down || pg->facts.exit_status != 0)) {
         report(pg, blamed.of_users);
         reserve_file_make_room();
-        return err_set(err, HA_ENOSPC, "the disk is full of WAL for the slots %s", blamed.of_users);
+        return err_set(err,
+                       HA_ENOSPC,
+                       "the disk is full of WAL that these replication slots keep: %s",
+                       blamed.of_users);
     }
     report(pg, NONE);
     return rc;

@@ -282,7 +282,8 @@ on_foreign(struct postgres *pg, const char *names, const char *wanted)
     pg_log(pg,
            LOG_LEVEL_ERROR,
            "sync_overridden",
-           "synchronous_standby_names was changed to '%s'; the agent restores '%s'",
+           "synchronous_standby_names was changed to '%s', but Hawser manages this setting and "
+           "resets it to '%s'",
            names,
            wanted);
     pg_sync_on_foreign_names(pg, names[0] == '\0');
@@ -361,7 +362,8 @@ judge(struct postgres *pg, const char *names, const char *commit)
         pg_log(pg,
                LOG_LEVEL_ERROR,
                "sync_overridden",
-               "synchronous_commit is '%s' for the whole server: commits wait for no standby",
+               "synchronous_commit is '%s' for the whole server, so commits do not wait until a "
+               "standby has stored them",
                commit);
     }
     tell(pg);

@@ -36,21 +36,22 @@ check_user(struct postgres *pg, struct err *err)
     const struct passwd *pw = getpwuid(pg->config.uid);
 
     if (pg->config.uid == 0) {
-        return err_set(err, HA_EINVAL, "PostgreSQL does not run as root: name another user");
+        return err_set(err, HA_EINVAL, "PostgreSQL cannot run as root; choose another user");
     }
     if (geteuid() != 0 && geteuid() != pg->config.uid) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "to run PostgreSQL as user id %u, the agent must run as root or as that "
+                       "user, but it runs as user id %u",
+                       (unsigned)pg->config.uid,
+                       (unsigned)geteuid());
+    }
+    if (pw == NULL) {
         return err_set(
             err,
             HA_EINVAL,
-            "to run PostgreSQL as user id %u the agent must be root or that user, it is %u",
-            (unsigned)pg->config.uid,
-            (unsigned)geteuid());
-    }
-    if (pw == NULL) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "user id %u has no name in /etc/passwd, initdb and peer need one",
-                       (unsigned)pg->config.uid);
+            "user id %u has no entry in /etc/passwd, which initdb and peer authentication need",
+            (unsigned)pg->config.uid);
     }
     (void)snprintf(pg->paths.os_user, sizeof pg->paths.os_user, "%s", pw->pw_name);
     (void)snprintf(pg->paths.os_home, sizeof pg->paths.os_home, "%s", pw->pw_dir);
@@ -63,11 +64,19 @@ static int
 check_role(const char *what, const char *name, struct err *err)
 {
     if (name[0] == '\0' || strlen(name) >= 64 || strchr("/+@", name[0]) != NULL) {
-        return err_set(err, HA_EINVAL, "%s \"%s\": this cannot be a role's name here", what, name);
+        return err_set(
+            err,
+            HA_EINVAL,
+            "%s \"%s\": invalid name; allowed: 1 to 63 bytes, not beginning with /, + or @",
+            what,
+            name);
     }
     for (const char *at = name; *at != '\0'; at++) {
         if ((unsigned char)*at < 0x20 || *at == '"' || *at == 0x7f) {
-            return err_set(err, HA_EINVAL, "%s: a character of the name is not allowed", what);
+            return err_set(err,
+                           HA_EINVAL,
+                           "%s: the name must not contain double quotes or control characters",
+                           what);
         }
     }
     return HA_OK;
@@ -80,7 +89,7 @@ check_password(const char *what, const char *password, struct err *err)
         return err_set(err, HA_EINVAL, "%s: the password is empty", what);
     }
     if (strpbrk(password, "\r\n") != NULL) {
-        return err_set(err, HA_EINVAL, "%s: the password holds a line end", what);
+        return err_set(err, HA_EINVAL, "%s: the password contains a line break", what);
     }
     return HA_OK;
 }
@@ -105,7 +114,10 @@ check_texts(const struct postgres *pg, struct err *err)
     }
     if (rc == HA_OK &&
         strspn(c->client_networks, "0123456789abcdefABCDEF.:/, ") != strlen(c->client_networks)) {
-        rc = err_set(err, HA_EINVAL, "client networks: only numeric networks, with commas between");
+        rc = err_set(
+            err,
+            HA_EINVAL,
+            "HA_CLIENT_NETWORKS: allowed: networks such as 10.0.0.0/8, separated by commas");
     }
     return rc;
 }
@@ -235,7 +247,8 @@ check_tools(const struct postgres *pg, struct err *err)
         }
     }
     if (pg->config.guardian[0] != '\0' && access(pg->config.guardian, X_OK) != 0) {
-        return err_set(err, HA_ENOTFOUND, "%s: the guardian is missing", pg->config.guardian);
+        return err_set(
+            err, HA_ENOTFOUND, "%s: the program haguard is missing", pg->config.guardian);
     }
     return HA_OK;
 }
@@ -274,7 +287,7 @@ warn_of_missing_programs(struct postgres *pg)
         {has_backups && !has_tool(pg, "pg_amcheck") && !has_tool(pg, "pg_dumpall"),
          "pg_dumpall",
          bin_dir,
-         "a restore drill cannot check the backups of HA_BACKUP"},
+         "a test restore cannot check the backups in HA_BACKUP"},
     };
 
     for (size_t i = 0; i < HA_COUNT_OF(programs); i++) {
@@ -302,7 +315,7 @@ check_version(struct postgres *pg, struct err *err)
     if (major != 0 && (major < MAJOR_MIN || major > MAJOR_MAX)) {
         return err_set(err,
                        HA_EVERSION,
-                       "%s was made by PostgreSQL %u; 13 to 19 are supported",
+                       "%s contains data of PostgreSQL %u, but Hawser supports only 13 to 19",
                        pg->config.pgdata,
                        major);
     }
@@ -325,8 +338,8 @@ check_version(struct postgres *pg, struct err *err)
     if (major != 0 && major != pg->facts.version) {
         return err_set(err,
                        HA_EVERSION,
-                       "%s was made by PostgreSQL %u, the programs in %s are of %u; install "
-                       "postgresql-%u",
+                       "%s contains data of PostgreSQL %u, but the programs in %s are version %u; "
+                       "install postgresql-%u",
                        pg->config.pgdata,
                        major,
                        pg->paths.bin_dir,
@@ -347,13 +360,14 @@ check_pgdata(const struct postgres *pg, struct err *err)
                                : err_set(err, HA_EIO, "PGDATA %s: %s", pgdata, strerror(errno));
     }
     if (!S_ISDIR(st.st_mode)) {
-        return err_set(err, HA_EINVAL, "PGDATA %s is no directory", pgdata);
+        return err_set(err, HA_EINVAL, "PGDATA %s is not a directory", pgdata);
     }
     /* An empty one is made PostgreSQL's when it is filled, if we are root. */
     if (st.st_uid != pg->config.uid && (!pg_side_is_empty(pgdata) || geteuid() != 0)) {
         return err_set(err,
                        HA_EREFUSED,
-                       "PGDATA %s belongs to user id %u, PostgreSQL runs as %u: chown -R %u it",
+                       "PGDATA %s belongs to user id %u, but PostgreSQL runs as user id %u. Run "
+                       "chown -R %u on that directory",
                        pgdata,
                        (unsigned)st.st_uid,
                        (unsigned)pg->config.uid,
@@ -362,12 +376,12 @@ check_pgdata(const struct postgres *pg, struct err *err)
     /* Root may write where the mode says no, but not on what is mounted read-only. */
     if (access(pgdata, W_OK) != 0 ||
         (st.st_uid == pg->config.uid && !pg_dirs_may_access(pg, pgdata, R_OK | W_OK | X_OK))) {
-        return err_set(
-            err,
-            HA_EREFUSED,
-            "PGDATA %s cannot be written by user %s: mount it read-write, chmod u+rwx it",
-            pgdata,
-            pg->paths.os_user);
+        return err_set(err,
+                       HA_EREFUSED,
+                       "PGDATA %s is not writable for the user %s. Mount it read-write, and run "
+                       "chmod u+rwx on it",
+                       pgdata,
+                       pg->paths.os_user);
     }
     return HA_OK;
 }

@@ -91,9 +91,10 @@ on_ended(struct postgres *pg)
     }
     pg_notes_why_ended(pg, why, sizeof why);
     if (pg->op.type != PG_OP_STOP_FAST) {
-        pg_op_finish(pg, HA_EFAILED, "the server ended (%d): %s", pg->facts.exit_status, why);
+        pg_op_finish(
+            pg, HA_EFAILED, "PostgreSQL exited with status %d: %s", pg->facts.exit_status, why);
     } else if (!pg->facts.is_shut_down) {
-        pg_op_finish(pg, HA_EFAILED, "the server ended without a shutdown checkpoint: %s", why);
+        pg_op_finish(pg, HA_EFAILED, "PostgreSQL exited without shutting down cleanly: %s", why);
     } else {
         pg_op_finish(pg, HA_OK, "%s", "");
     }
@@ -112,7 +113,7 @@ on_gone(struct postgres *pg, int status)
     pg_log(pg,
            status == 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
            "server_gone",
-           "all processes of the server are gone, status %d",
+           "all PostgreSQL processes have exited (status %d)",
            status);
     pg_data_look(pg, on_looked_at);
 }
@@ -286,7 +287,10 @@ on_wal_level_written(struct postgres *pg, int status)
         return;
     }
     if (status != 0) {
-        pg_op_finish(pg, HA_EFAILED, "reset data do not start: %s", pg->tool.output);
+        pg_op_finish(pg,
+                     HA_EFAILED,
+                     "PostgreSQL does not start on the data whose WAL was reset: %s",
+                     pg->tool.output);
     } else {
         pg_data_look(pg, start_again);
     }
@@ -319,14 +323,16 @@ pg_server_start(struct postgres *pg, struct err *err)
     const bool is_standby = pg->op.type == PG_OP_START_STANDBY;
 
     if (pg->postmaster.child != NULL) {
-        return err_set(err, HA_EREFUSED, "the server runs already");
+        return err_set(err, HA_EREFUSED, "PostgreSQL is already running");
     }
     if (pg->facts.data != PG_DATA_PRIMARY && pg->facts.data != PG_DATA_STANDBY) {
-        return err_set(err, HA_EREFUSED, "%s holds no data directory", pg->config.pgdata);
+        return err_set(err, HA_EREFUSED, "%s does not contain a data directory", pg->config.pgdata);
     }
     if (!is_standby && pg_file_has_standby_signal(pg->config.pgdata)) {
-        return err_set(
-            err, HA_EREFUSED, "standby.signal is there: only a promotion makes a primary");
+        return err_set(err,
+                       HA_EREFUSED,
+                       "cannot start as the primary, because PGDATA contains standby.signal; a "
+                       "standby must be promoted instead");
     }
     if (!pg_declared_begin_start(pg)) {
         pg_op_step_after(pg, JUDGED_POLL_MS, start_again);
@@ -369,10 +375,10 @@ static int
 require_up(const struct postgres *pg, bool is_standby_wanted, struct err *err)
 {
     if (pg->postmaster.child == NULL || pg->facts.run != PG_RUN_UP) {
-        return err_set(err, HA_EREFUSED, "the server is not up");
+        return err_set(err, HA_EREFUSED, "PostgreSQL is not running, or is not ready");
     }
     if (is_standby_wanted && !pg->facts.is_in_recovery) {
-        return err_set(err, HA_EREFUSED, "the server is no standby");
+        return err_set(err, HA_EREFUSED, "this server is not a standby");
     }
     return HA_OK;
 }
@@ -457,13 +463,17 @@ require_fence(const struct postgres *pg, struct err *err)
     }
     if (pg->look.lease_file[0] == '\0') {
         return err_set(
-            err, HA_EREFUSED, "the server is not fenced: %.200s is no ha_fence", c->fence_library);
+            err,
+            HA_EREFUSED,
+            "PostgreSQL runs without the fence, because %.200s is not the module ha_fence",
+            c->fence_library);
     }
-    return err_set(err,
-                   HA_EREFUSED,
-                   "the server is not fenced: its ha_fence looks at \"%.200s\", not at \"%.200s\"",
-                   pg->look.lease_file,
-                   c->lease_path);
+    return err_set(
+        err,
+        HA_EREFUSED,
+        "PostgreSQL's fence reads the wrong lease file: \"%.200s\" instead of \"%.200s\"",
+        pg->look.lease_file,
+        c->lease_path);
 }
 
 /* One that is not fenced ends at once, and the operation with it. What refuses for want of a lease

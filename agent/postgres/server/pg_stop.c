@@ -115,7 +115,8 @@ pg_stop_cut(struct postgres *pg)
         pg_log(pg,
                LOG_LEVEL_INFO,
                "stop_cut",
-               "the shutdown checkpoint is written: ending the processes that are left");
+               "the shutdown checkpoint is complete, so the remaining PostgreSQL processes are "
+               "stopped");
         pg_report_lingers(pg, 0);
         pg->stop->cut_ms = uv_now(pg->config.loop);
         let_command_end(pg);

@@ -212,16 +212,16 @@ pg_adopt_read(struct postgres *pg)
         pg_log(pg,
                LOG_LEVEL_WARN,
                "setting_ignored",
-               "ssl_cert_file of postgresql.conf is replaced by the agent's certificate: name it "
-               "in HA_TLS_POSTGRES_CERT_FILE");
+               "ssl_cert_file in postgresql.conf is ignored, because the agent sets the "
+               "certificate. To use your own, set HA_TLS_POSTGRES_CERT_FILE");
     }
     for (size_t i = FIRST_REPLACED; i < HA_COUNT_OF(NAMES); i++) {
         if (r.values[i].len != 0 && pg_user_conf_get(pg->user_conf, NAMES[i]) == NULL) {
             pg_log(pg,
                    LOG_LEVEL_WARN,
                    "setting_ignored",
-                   "%s of postgresql.conf is replaced by the agent's default: set it in "
-                   "POSTGRESQL_CONF",
+                   "%s in postgresql.conf is overridden by the agent's default. To use your value, "
+                   "set it in POSTGRESQL_CONF",
                    NAMES[i]);
         }
     }

@@ -88,7 +88,11 @@ pg_declared_put_in_force(struct postgres *pg)
         return;
     }
     pg_postmaster_reload(pg);
-    pg_log(pg, LOG_LEVEL_INFO, "settings", "PostgreSQL reloads for a change of %s", names);
+    pg_log(pg,
+           LOG_LEVEL_INFO,
+           "settings",
+           "reloading PostgreSQL's configuration, because these settings changed: %s",
+           names);
 }
 
 void
@@ -101,8 +105,8 @@ pg_declared_on_look(struct postgres *pg)
         pg_log(pg,
                LOG_LEVEL_ERROR,
                "setting_set_aside",
-               "PostgreSQL did not start with the new value of %s, and runs with that of its last "
-               "start; its log lines above say why",
+               "PostgreSQL did not start with the new value of %s, so it runs with the value from "
+               "its last successful start. PostgreSQL's log lines above show the cause",
                pg->declared->set_aside);
     }
     pg_declared_put_in_force(pg);
@@ -215,7 +219,7 @@ log_judged(struct postgres *pg, const struct pg_judged *j, bool has_read_file)
         pg_log(pg,
                LOG_LEVEL_ERROR,
                "settings",
-               "the file's settings stay as they were: %s",
+               "the settings file was not applied, so its previous settings stay in effect: %s",
                j->file_fault.text);
     } else if (has_read_file) {
         pg_log(pg, LOG_LEVEL_INFO, "settings", "POSTGRESQL_CONF_FILE was read again");
@@ -224,7 +228,7 @@ log_judged(struct postgres *pg, const struct pg_judged *j, bool has_read_file)
         pg_log(pg,
                LOG_LEVEL_ERROR,
                "setting_refused",
-               "declared, but not used on this node: %s: %s",
+               "configured, but not applied on this node: %s: %s",
                j->refused,
                j->refusal.text);
     }
@@ -383,7 +387,7 @@ pg_declared_read_deployed(struct postgres *pg, struct err *err)
         pg_log(pg,
                LOG_LEVEL_WARN,
                "setting_ignored",
-               "POSTGRESQL_CONF_FILE: left out, because %s",
+               "POSTGRESQL_CONF_FILE: some entries are ignored, because %s",
                err->text);
     }
     for (size_t i = 0; rc == HA_OK && pg->config.callbacks.on_log != NULL && i < j->deployed.n;

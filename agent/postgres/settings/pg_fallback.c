@@ -89,7 +89,7 @@ pg_fallback_next(struct postgres *pg, const struct pg_user_conf *deployed)
     pg_log(pg,
            LOG_LEVEL_WARN,
            "settings",
-           "PostgreSQL did not start; trying with %s as at the last start that worked",
+           "PostgreSQL did not start; trying again with %s as at the last successful start",
            alone != NULL ? alone : "all settings");
     return true;
 }

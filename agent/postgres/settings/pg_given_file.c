@@ -95,13 +95,13 @@ name_left_out(const struct reading *r, struct err *err)
     return err_set(err,
                    HA_OK,
                    "%s%s%s%s%s%s",
-                   has_absent ? "they are not there: " : "",
+                   has_absent ? "these included files do not exist: " : "",
                    r->absent,
                    has_absent && r->owned.n > 0 ? "; and because " : "",
-                   r->owned.n == 0 ? "" : "the agent sets them",
+                   r->owned.n == 0 ? "" : "Hawser manages these settings",
                    r->owned.n == 0 ? ""
                    : standbys != NULL && standbys[0] != '\0'
-                       ? " (for commits to wait, see HA_SYNC): "
+                       ? " (for synchronous replication, use HA_SYNC): "
                        : ": ",
                    names);
 }

@@ -87,10 +87,11 @@ pg_initdb_words(char *text, const char *words[], size_t max, struct err *err)
 
     for (int i = 0; i < n; i++) {
         if (is_owned_option(words[i])) {
-            return err_set(err,
-                           HA_EINVAL,
-                           "POSTGRES_INITDB_ARGS: %s: the agent gives this option; leave it out",
-                           words[i]);
+            return err_set(
+                err,
+                HA_EINVAL,
+                "POSTGRES_INITDB_ARGS: remove %s, because the agent sets this option itself",
+                words[i]);
         }
     }
     return n;

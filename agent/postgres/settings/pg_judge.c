@@ -119,12 +119,16 @@ refuse(const struct candidate *c, const char *fault, struct err *err)
         if (strcasestr(text, s->name) != NULL && strcmp(shown, DOCUMENT_MASK) == 0) {
             return err_set(err,
                            HA_EINVAL,
-                           "PostgreSQL %u refuses the value of %s",
+                           "PostgreSQL %u does not accept the value of %s",
                            c->pg->paths.major,
                            s->name);
         }
     }
-    return err_set(err, HA_EINVAL, "PostgreSQL %u refuses it: %s", c->pg->paths.major, text);
+    return err_set(err,
+                   HA_EINVAL,
+                   "PostgreSQL %u does not accept this configuration: %s",
+                   c->pg->paths.major,
+                   text);
 }
 
 /* The value of a setting, as the server tells it; -1 with what it complains about. */
@@ -188,8 +192,8 @@ judge_together(const struct candidate *c, int64_t buffers, struct err *err)
         buffers > has / BLOCK_BYTES) {
         return err_set(err,
                        HA_EINVAL,
-                       "shared_buffers=%s: the machine has %lld MB of memory; "
-                       "allowed: less than that, a quarter of it is usual",
+                       "shared_buffers=%s is too large, because the machine has only %lld MB of "
+                       "memory. A quarter of the memory is a usual value",
                        pg_user_conf_get(c->conf, "shared_buffers"),
                        (long long)(has >> 20));
     }
@@ -203,7 +207,7 @@ judge_together(const struct candidate *c, int64_t buffers, struct err *err)
                ? HA_OK
                : err_set(err,
                          HA_EINVAL,
-                         "max_connections=%lld: allowed: more than "
+                         "max_connections=%lld is too low; it must be higher than "
                          "superuser_reserved_connections, which is %lld",
                          (long long)clients,
                          (long long)reserved);
@@ -246,8 +250,8 @@ judge_libraries(const struct candidate *c, const char *setting, const char *belo
             memmem(at, (size_t)len, "ha_fence", 8) == NULL && !has_library(directory, at, len)) {
             return err_set(err,
                            HA_EINVAL,
-                           "%s: there is no %.*s.so in %.200s; allowed: a library "
-                           "that the image has",
+                           "%s: the library %.*s.so is not installed in %.200s; use only libraries "
+                           "that the image contains",
                            setting,
                            len < 64 ? len : 64,
                            at,
@@ -350,7 +354,8 @@ judge_by_trial(const struct candidate *c, struct err *err)
 
             take_complaints(said, true, fault, sizeof fault);
             if (status < 0 && fault[0] == '\0') {
-                (void)snprintf(fault, sizeof fault, "it crashes or hangs in a preloaded library");
+                (void)snprintf(
+                    fault, sizeof fault, "the server crashes or hangs in a preloaded library");
             }
         }
         pg_file_remove_tree(dir);
@@ -429,7 +434,7 @@ pg_judge_new_sizes(const struct postgres *pg,
         if (mb > 0 && pg_sizes_exceeded(&machine, name, (uint64_t)mb, resource) != NULL) {
             return err_set(err,
                            HA_EINVAL,
-                           "%s=%s: this member has %s; allowed: less than that",
+                           "%s=%s is too large, because this member has only %s",
                            name,
                            value,
                            resource);
@@ -476,8 +481,8 @@ pg_judge_initdb(const struct postgres *pg, struct err *err)
                          pg->config.initdb_args)
                : err_set(err,
                          HA_EINVAL,
-                         "POSTGRES_INITDB_ARGS: initdb refuses it: %.*s; allowed: what initdb "
-                         "--help lists",
+                         "POSTGRES_INITDB_ARGS: initdb does not accept these arguments: %.*s; see "
+                         "initdb --help",
                          (int)strcspn(fault, "\n"),
                          fault);
 }

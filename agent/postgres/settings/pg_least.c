@@ -99,7 +99,8 @@ raise_all(struct postgres *pg)
             pg_log(pg,
                    LOG_LEVEL_WARN,
                    "setting_raised",
-                   "%s is %u here until the next restart: the data need it, %lld is configured",
+                   "%s is raised to %u on this member until the next restart, because its data "
+                   "needs that value; the configured value is %lld",
                    NAMES[i],
                    raised,
                    (long long)l->own[i]);
@@ -256,7 +257,7 @@ on_control_gone(void *data, int status)
             pg_log(pg,
                    LOG_LEVEL_WARN,
                    "replay_held",
-                   "the replay has paused: %s is %u, the primary's is %u",
+                   "WAL replay has paused, because %s is %u on this standby but %u on the primary",
                    NAMES[i],
                    l->running[i],
                    l->control[i]);

@@ -85,13 +85,14 @@ say_removed(struct postgres *pg, const char *path, const char *name, const char 
     pg_log(pg,
            pg->postmaster.child != NULL ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO,
            "setting_removed",
-           "%s was set by ALTER SYSTEM (%.*s), but %s: removed from %s",
+           "%s was set by ALTER SYSTEM (%.*s), but %s, so it was removed from %s",
            name,
            (int)(is_secret               ? 3
                  : len > VALUE_SHOWN_MAX ? VALUE_SHOWN_MAX
                                          : len),
            is_secret ? "..." : value,
-           pg_user_conf_is_owned(name) ? "the agent manages it" : "a cluster needs at least 10",
+           pg_user_conf_is_owned(name) ? "Hawser manages this setting"
+                                       : "a cluster needs at least 10",
            path);
 }
 
@@ -346,7 +347,7 @@ pg_owned_care(struct postgres *pg)
         pg_log(pg,
                LOG_LEVEL_INFO,
                "settings",
-               "%s: moved the agent's settings to the end again",
+               "%s: moved the line that includes Hawser's settings back to the end of the file",
                conf);
         if (is_sync_in(conf)) {
             pg_parts_on_foreign_names(pg, false);

@@ -286,7 +286,11 @@ tell(struct postgres *pg)
         pg_fit_read(pg, r->list, r->len, &r->altered, &r->fit);
     }
     if (f.pending[0] != '\0' && strcmp(f.pending, pg->facts.settings.pending) != 0) {
-        pg_log(pg, LOG_LEVEL_INFO, "pending_restart", "a restart is needed for %s", f.pending);
+        pg_log(pg,
+               LOG_LEVEL_INFO,
+               "pending_restart",
+               "PostgreSQL needs a restart to apply %s",
+               f.pending);
     }
     r->generation = pg->declared->generation;
     r->is_told = true;
@@ -444,7 +448,7 @@ pg_running_drop_adopted(struct postgres *pg, struct err *err)
     int rc = HA_OK;
 
     if (pg->facts.run != PG_RUN_UP) {
-        return err_set(err, HA_EREFUSED, "its PostgreSQL does not run");
+        return err_set(err, HA_EREFUSED, "PostgreSQL is not running on this member");
     }
     pg_owned_care(pg);
     (void)read_altered(pg);

@@ -112,7 +112,8 @@ pg_sizes_measure(struct postgres *pg, struct pg_sizes *sizes)
         pg_log(pg,
                LOG_LEVEL_INFO,
                "settings",
-               "the memory limit in /sys/fs/cgroup is unreadable: initdb's sizes stay");
+               "cannot read the memory limit in /sys/fs/cgroup, so PostgreSQL keeps the memory "
+               "settings from initdb");
     }
 }
 
@@ -158,7 +159,7 @@ pg_sizes_exceeded(const struct pg_sizes *sizes,
                    PG_SIZES_RESOURCE_MAX,
                    "%llu MB of %s",
                    (unsigned long long)has_mb,
-                   is_of_disk ? "disk for WAL" : "memory");
+                   is_of_disk ? "disk space for WAL" : "memory");
     return has_mb != 0 && mb >= has_mb ? out : NULL;
 }
 

@@ -87,7 +87,7 @@ split_entry(struct pg_user_conf *out, char *entry, size_t number, struct err *er
 
     fault = unquote(value) ? pg_user_conf_fault(name, value) : "the quotes do not match";
     if (fault == NULL && pg_user_conf_get(out, name) != NULL) {
-        fault = "the setting is named twice";
+        fault = "this setting is given twice";
     }
     if (fault == NULL && !pg_user_conf_put(out, &setting)) {
         fault = PG_USER_CONF_FULL;

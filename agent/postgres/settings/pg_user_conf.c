@@ -58,9 +58,9 @@ static const struct {
     const char *risk;
 } RISKS[] = {
     {"fsync", true, "a power failure can lose acknowledged writes and corrupt the data"},
-    {"full_page_writes", true, "a power failure can corrupt the data, and pg_rewind refuses them"},
+    {"full_page_writes", true, "a power failure can corrupt the data, and pg_rewind does not work"},
     {"zero_damaged_pages", false, "the rows of a damaged page are destroyed without an error"},
-    {"ignore_invalid_pages", false, "recovery goes on past damage, and can lose data"},
+    {"ignore_invalid_pages", false, "recovery continues past corrupted pages, and can lose data"},
     {"ignore_checksum_failure", false, "damaged pages are used without an error"},
 };
 
@@ -84,7 +84,7 @@ pg_user_conf_risk(const char *name, const char *value)
     if (strcmp(name, "synchronous_commit") == 0 &&
         (pg_user_conf_is_off(value) || strcasecmp(value, "local") == 0 ||
          strcasecmp(value, "remote_write") == 0)) {
-        return "commits do not wait for a standby's disk, whatever HA_SYNC says";
+        return "commits do not wait until a standby has stored them, regardless of HA_SYNC";
     }
     for (size_t i = 0; i < HA_COUNT_OF(RISKS); i++) {
         if (strcmp(name, RISKS[i].name) == 0 && pg_user_conf_is_off(value) == RISKS[i].is_off) {
@@ -163,17 +163,17 @@ pg_user_conf_fault(const char *name, const char *value)
         return "this is not the name of a setting";
     }
     if (strncmp(name, "ssl", 3) == 0 && pg_user_conf_is_owned(name)) {
-        return "the agent owns this setting, and TLS is always on; leave it out, and name an own "
-               "certificate in HA_TLS_POSTGRES_CERT_FILE (docs/guide/security.md)";
+        return "Hawser manages this setting, and TLS is always on. Remove it; to use your own "
+               "certificate, set HA_TLS_POSTGRES_CERT_FILE (docs/guide/security.md)";
     }
     if (strncmp(name, "include", strlen("include")) == 0 && pg_user_conf_is_owned(name)) {
-        return "the agent owns the order of the files; write the settings themselves here";
+        return "you cannot include another file here; write its settings here instead";
     }
     if (pg_user_conf_is_owned(name)) {
-        return "the agent owns this setting; leave it out";
+        return "Hawser manages this setting, so remove it";
     }
     if (has_control_character(value)) {
-        return "the value holds a control character";
+        return "the value contains a control character";
     }
     if (strcmp(name, "wal_level") == 0 && strcasecmp(value, "replica") != 0 &&
         strcasecmp(value, "logical") != 0) {

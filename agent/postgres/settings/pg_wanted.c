@@ -19,8 +19,10 @@
 static int
 too_many(struct err *err)
 {
-    return err_set(
-        err, HA_EINVAL, "too many settings; allowed: %d for a server", PG_USER_CONF_SETTINGS_MAX);
+    return err_set(err,
+                   HA_EINVAL,
+                   "too many settings; allowed: at most %d for each server",
+                   PG_USER_CONF_SETTINGS_MAX);
 }
 
 /* --- the deployment --- */
@@ -320,8 +322,9 @@ judge_entries(struct change *c, struct err *warning, struct err *err)
         risk = risk != NULL ? risk : pg_sizes_risk(e.name, e.value, too_large);
         if (fault == NULL && origin_of(e.scope) != PG_ORIGIN_ALL &&
             (pg_least_index(e.name) < PG_LEAST_COUNT || strcmp(e.name, "wal_level") == 0)) {
-            fault = "a standby needs its primary's value, and any member may become the primary; "
-                    "allowed: one value for all, without --on and --role";
+            fault = "this setting must be the same on all members, because a standby needs its "
+                    "primary's value and any member may become the primary. Set it without --on "
+                    "and --role";
         }
         if (fault != NULL) {
             (void)err_add(&faults, fault, "%s", e.name);

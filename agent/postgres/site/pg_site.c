@@ -162,7 +162,7 @@ static void
 ask(struct server *v, const char *command, pg_answer_fn done)
 {
     if (pg_session_ask(v->session, command, ANSWER_MS, done, v) != HA_OK) {
-        fail(v, "it cannot be asked");
+        fail(v, "the query could not be sent to it");
     }
 }
 

@@ -245,7 +245,8 @@ on_deadline(uv_timer_t *timer)
 
     session_fail(s,
                  HA_ETIMEOUT,
-                 s->phase == PHASE_CONNECTING ? "no connection in time" : "no answer in time");
+                 s->phase == PHASE_CONNECTING ? "the connection attempt timed out"
+                                              : "the query timed out");
 }
 
 static bool

@@ -169,7 +169,8 @@ run_program(struct pg_job *job, const struct step *step)
     TRY(pg_job_run(job,
                    &(struct pg_program){.argv = argv, .env = PG_ENV_SERVER, .on_line = on_line}));
     if (job->status != 0) {
-        return err_set(&job->err, HA_EFAILED, "the step \"%s\" ended with %d", word, job->status);
+        return err_set(
+            &job->err, HA_EFAILED, "the step \"%s\" exited with status %d", word, job->status);
     }
     return HA_OK;
 }

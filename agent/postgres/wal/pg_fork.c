@@ -123,9 +123,10 @@ mend(struct fork *f, int half, uint32_t parent, const char *name)
         pg_log(f->pg,
                source >= 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
                source >= 0 ? "segment_completed" : "segment_half",
-               "pg_wal/%s ended before its timeline begins: %s",
+               "the WAL segment pg_wal/%s ends before its timeline begins: %s",
                name,
-               source >= 0 ? "completed from the one before" : "no other file has the rest");
+               source >= 0 ? "it was completed from the previous timeline's segment"
+                           : "no other file contains the missing part");
     }
     if (source >= 0) {
         (void)close(source);
@@ -148,7 +149,7 @@ complete(struct fork *f, uint32_t timeline, uint32_t parent, struct err *err)
     return f->error == 0 ? HA_OK
                          : err_set(err,
                                    HA_EIO,
-                                   "pg_wal/%s: cannot make sure that it is whole: %s",
+                                   "pg_wal/%s: cannot check that this segment is complete: %s",
                                    name,
                                    strerror(f->error));
 }

@@ -76,8 +76,9 @@ pg_history_skip(struct postgres *pg, uint32_t newest, uint32_t next, struct err 
         pg_log(pg,
                LOG_LEVEL_WARN,
                "timeline_skipped",
-               "timeline %u will follow %u: an earlier promotion may have begun one between. "
-               "To recover from a WAL archive, name timeline %u; \"latest\" may stop before",
+               "timeline %u will follow timeline %u, because an earlier promotion may have used a "
+               "number in between. When you recover from a WAL archive, specify timeline %u, "
+               "because \"latest\" may stop earlier",
                next,
                newest,
                next);

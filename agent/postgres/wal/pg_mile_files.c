@@ -163,7 +163,7 @@ measure(struct wal *w)
     }
     return w->work->result.end_lsn != 0
                ? HA_OK
-               : err_set(&w->work->err, HA_ECORRUPT, "pg_wal lacks the last checkpoint");
+               : err_set(&w->work->err, HA_ECORRUPT, "pg_wal does not contain the last checkpoint");
 }
 
 /*
@@ -184,7 +184,8 @@ read_piece(struct wal *w)
         return fail(w, "cannot read");
     }
     if (!pg_wal_page_is_at(work->piece, lsn - offset)) {
-        return err_set(&work->err, HA_ECORRUPT, "pg_wal/%s holds other WAL", w->name);
+        return err_set(
+            &work->err, HA_ECORRUPT, "pg_wal/%s contains different WAL than expected", w->name);
     }
     if (fdatasync(w->fd) != 0 || pread(w->fd, work->piece, len, (off_t)offset) != (ssize_t)len) {
         return fail(w, "cannot sync and read");
@@ -245,7 +246,7 @@ write_piece(struct wal *w)
 
     if (job->to_lsn <= job->from_lsn || job->to_lsn - lsn > job->len ||
         job->to_lsn - lsn > w->segment_bytes - offset) {
-        return err_set(&work->err, HA_EINVAL, "the piece does not fit into a segment");
+        return err_set(&work->err, HA_EINVAL, "the received WAL does not fit into one segment");
     }
     /* The standby may have got further since it asked. */
     const uint8_t *bytes = job->bytes + (job->len - (job->to_lsn - lsn));
@@ -257,7 +258,8 @@ write_piece(struct wal *w)
     if (pread(w->fd, own, known, (off_t)offset) != (ssize_t)known ||
         memcmp(own, bytes, known) != 0 ||
         (known == 0 && follows_a_hole(w, lsn, bytes, job->to_lsn - lsn))) {
-        return err_set(&work->err, HA_ECORRUPT, "the piece does not continue pg_wal/%s", w->name);
+        return err_set(
+            &work->err, HA_ECORRUPT, "the received WAL does not continue pg_wal/%s", w->name);
     }
     if (uv_hrtime() - work->asked_ns > MILE_WRITE_BEGINS_MS * UINT64_C(1000000)) {
         return err_set(&work->err, HA_ETIMEOUT, "pg_wal/%s: the disk is too slow", w->name);
