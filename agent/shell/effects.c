@@ -229,7 +229,7 @@ run_pg(struct agent *agent, const struct effect *e)
 
         done.pg_done.op = e->pg.op;
         done.pg_done.rc = rc;
-        done.pg_done.text = "it could not be started";
+        done.pg_done.text = "the operation could not be started";
         agent_event(agent, &done);
     }
 }

@@ -33,7 +33,9 @@ on_end_patience(uv_timer_t *timer)
 {
     struct agent *agent = timer->data;
 
-    log_write(LOG_LEVEL_WARN, "exit", "something did not close in time");
+    log_write(LOG_LEVEL_WARN,
+              "exit",
+              "exiting without waiting any longer for connections and child processes to close");
     uv_stop(&agent->loop);
 }
 

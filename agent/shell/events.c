@@ -71,7 +71,7 @@ becomes_guide(struct agent *agent, const char *from, uint8_t type, const void *b
         !guides_note(&agent->guides, &agent->core, from, &m.status)) {
         return false;
     }
-    log_write(LOG_LEVEL_INFO, "peer_guide", "%s knows newer members than this agent", from);
+    log_write(LOG_LEVEL_INFO, "peer_guide", "%s has a newer list of members than this agent", from);
     agent_follow_members(agent);
     return true;
 }

@@ -57,14 +57,15 @@ usage(FILE *to)
     const struct config_variable *v = config_variables(&n);
 
     fprintf(to,
-            "usage: haagent                   run with the settings of the environment\n"
-            "       haagent --check [BYTES]   check the environment, start nothing;\n"
-            "                                 BYTES: memory of the machines, if not as here\n"
-            "       haagent --health          check whether this node's agent is alive\n"
-            "       haagent --secret NAME     print a secret, also one that is derived\n"
+            "usage: haagent                  run the agent, configured by environment variables\n"
+            "       haagent --check [BYTES]  check the configuration without starting anything;\n"
+            "                                BYTES: the memory of the machines, if it "
+            "differs\n"
+            "       haagent --health         check whether this node's agent is alive\n"
+            "       haagent --secret NAME    print a secret, including a derived one\n"
             "       haagent --version\n"
             "       haagent --help\n\n"
-            "Environment:\n");
+            "Environment variables:\n");
     for (size_t i = 0; i < n; i++) {
         const bool has_range = v[i].range != NULL && v[i].type != VARIABLE_CHOICE;
 
@@ -72,7 +73,7 @@ usage(FILE *to)
             continue;
         }
         fprintf(to,
-                "  %s%s\n      %s (%s%sdefault: %s%s)\n",
+                "  %s%s\n      %s\n      (%s%sdefault: %s%s)\n",
                 v[i].name,
                 v[i].is_secret ? ", or _FILE" : "",
                 v[i].help,
@@ -99,7 +100,8 @@ make_directory(const char *path, mode_t mode, struct err *err)
         memcpy(part, path, i);
         part[i] = 0;
         if (mkdir(part, i == len ? mode : 0755) != 0 && errno != EEXIST) {
-            return err_set(err, HA_EIO, "cannot make the directory %s: %s", part, strerror(errno));
+            return err_set(
+                err, HA_EIO, "cannot create the directory %s: %s", part, strerror(errno));
         }
     }
     return HA_OK;
@@ -129,7 +131,12 @@ take_lock(const struct agent *agent, const char *path, int *fd, struct err *err)
     }
     n = pg_proc_kill_orphans(path, agent->config.uid, agent->config.gid);
     if (n > 0) {
-        log_write(LOG_LEVEL_WARN, "orphans", "killed %zu processes of a dead agent: %s", n, path);
+        log_write(
+            LOG_LEVEL_WARN,
+            "orphans",
+            "killed %zu processes that a previous agent left behind, because they held the lock %s",
+            n,
+            path);
     }
     return lock_take(path, LOCK_WAIT_MS, fd, err);
 }
@@ -206,8 +213,8 @@ load_memory(struct agent *agent, struct durable *durable, struct err *err)
     if (rc == HA_OK) {
         log_write(LOG_LEVEL_WARN,
                   "converted",
-                  "the state of the first release was converted. Its agents and this one cannot "
-                  "hear each other: update all other members too");
+                  "converted the stored state of Hawser's first release. Agents of that release "
+                  "cannot communicate with this agent, so update all other members too");
     } else if (rc != HA_ENOTFOUND) {
         return rc;
     }
@@ -432,7 +439,7 @@ run(struct agent *agent)
     }
     log_write(LOG_LEVEL_INFO,
               "start",
-              "haagent %s is member %s (%s)",
+              "haagent %s is starting as the member %s (%s)",
               HAWSER_VERSION,
               agent->config.core.address,
               agent->config.core.name);

@@ -32,15 +32,16 @@ take_over(const char *path, gid_t gid, mode_t mode, struct err *err)
     if (fd < 0 || fchmod(fd, mode) != 0 || fchown(fd, 0, gid) != 0) {
         rc = err_set(err,
                      HA_EREFUSED,
-                     "other users can change %s, and it cannot be taken over (%s); allowed: owner "
-                     "root, mode %04o",
+                     "other users can change %s, and the agent cannot correct its permissions "
+                     "(%s). Make root its owner, and set its mode to %04o",
                      path,
                      strerror(errno),
                      mode);
     } else {
         log_write(LOG_LEVEL_INFO,
                   "path_permissions",
-                  "%s: now root's with mode %04o, so that no other user can move the agent's files",
+                  "%s: changed the owner to root and the mode to %04o, so that no other user can "
+                  "move the agent's files",
                   path,
                   mode);
     }
@@ -90,7 +91,8 @@ secure_way(const char *path, uid_t uid, gid_t gid, struct err *err)
         } else if (S_ISLNK(st.st_mode) && st.st_uid == uid) {
             rc = err_set(err,
                          HA_EREFUSED,
-                         "%s is a link of PostgreSQL's user; if you made it, run: chown -h root %s",
+                         "%s is a symbolic link that belongs to PostgreSQL's user, so the agent "
+                         "does not trust it. If you created it, run: chown -h root %s",
                          part,
                          part);
         } else if (S_ISDIR(st.st_mode) && *end != '\0') {
@@ -126,8 +128,9 @@ own_dir_check(const char *path, struct err *err)
     if (stat(path, &st) == 0 && st.st_uid != 0 && !is_empty(path)) {
         return err_set(err,
                        HA_EREFUSED,
-                       "%s belongs to user id %u, who may have changed its files; allowed: root. "
-                       "If a chown of yours did that, run: chown -R root %s; else empty it",
+                       "%s must belong to root, but it belongs to user id %u, who may have changed "
+                       "its files. If you changed the owner yourself, run: chown -R root %s. "
+                       "Otherwise empty the directory",
                        path,
                        st.st_uid,
                        path);

@@ -72,8 +72,8 @@ warn_of_disk(const char *run_dir)
         log_write(
             LOG_LEVEL_WARN,
             "lease_on_disk",
-            "HA_RUN_DIR=%s lies on a disk: if the disk hangs or is full, the agent hangs too, and "
-            "a primary loses its lease; mount a tmpfs there, as deploy/stack.yml does",
+            "HA_RUN_DIR=%s is on a disk. If that disk hangs or is full, the agent hangs too, and a "
+            "primary stops accepting writes. Mount a tmpfs there, as deploy/stack.yml does",
             run_dir);
     }
 }
@@ -104,13 +104,14 @@ foresee_directory(const char *variable, const char *path, struct err *err)
     if (S_ISDIR(st.st_mode) && access(part, W_OK | X_OK) == 0) {
         return HA_OK;
     }
-    return err_set(err,
-                   HA_EIO,
-                   "%s=%.80s: %.80s: %s; allowed: a directory that can be written, or made",
-                   variable,
-                   path,
-                   part,
-                   strerror(errno));
+    return err_set(
+        err,
+        HA_EIO,
+        "%s=%.80s: %.80s: %s; allowed: a directory that the agent can write to or create",
+        variable,
+        path,
+        part,
+        strerror(errno));
 }
 
 int

@@ -212,13 +212,15 @@ serve(struct agent *agent, const struct api_view *view)
     if (r->version != 0 && (view->document->version >= r->version || is_over)) {
         schedule_change_done(&r->change, &answer);
     } else if (is_over) {
-        schedule_change_refuse(&r->change,
-                               r->was_proposed ? 504 : 503,
-                               r->was_proposed ? REASON_OUTCOME_UNKNOWN : REASON_NO_MAJORITY,
-                               r->was_proposed ? "no majority has confirmed it; it may still take "
-                                                 "effect: see hactl status"
-                                               : "an earlier change waits for a majority",
-                               &answer);
+        schedule_change_refuse(
+            &r->change,
+            r->was_proposed ? 504 : 503,
+            r->was_proposed ? REASON_OUTCOME_UNKNOWN : REASON_NO_MAJORITY,
+            r->was_proposed
+                ? "a majority of the members has not confirmed the change, but it may still take "
+                  "effect; run hactl status"
+                : "an earlier change is still waiting for a majority of the members to confirm it",
+            &answer);
     } else if (r->version != 0 || s->is_proposing) {
         return;
     } else {

@@ -106,8 +106,8 @@ agent_signal_reply(int rc, const char *text)
     if (rc == HA_OK) {
         log_write(LOG_LEVEL_INFO,
                   "reload",
-                  "SIGHUP: PostgreSQL reloads its settings; the agent reads its environment "
-                  "only at its start");
+                  "SIGHUP: PostgreSQL reloads its settings; changed environment variables need a "
+                  "restart of the agent");
     } else {
         log_write(LOG_LEVEL_WARN, "reload", "SIGHUP: nothing was reloaded: %s", text);
     }

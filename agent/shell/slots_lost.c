@@ -24,10 +24,14 @@ agent_slots_lost_follow(struct agent *agent)
     (void)snprintf(e.subject, sizeof e.subject, "%s", core->config.name);
     (void)snprintf(e.text,
                    sizeof e.text,
-                   "%s has %s the replication slots %s",
+                   "%s has %s these replication slots: %s",
                    e.subject,
-                   lost->is_newest_given_up ? "given up" : "lost",
+                   lost->is_newest_given_up ? "dropped" : "lost",
                    lost->newest);
-    log_write_rule(LOG_LEVEL_ERROR, rule, "slots", "consumers must be set up again");
+    log_write_rule(LOG_LEVEL_ERROR,
+                   rule,
+                   "slots",
+                   "replication slots were lost or dropped, so the clients that used them must be "
+                   "set up again");
     journal_add(agent, &e);
 }

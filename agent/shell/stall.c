@@ -103,9 +103,9 @@ static void
 report(struct agent *agent, int64_t ms, const struct span *span, struct mono now)
 {
     static const char *const WHY[API_STALL_COUNT] = {
-        [API_STALL_CPU] = "it waited for a processor",
+        [API_STALL_CPU] = "it was waiting for CPU time",
         [API_STALL_WORK] = "it was busy",
-        [API_STALL_MEMORY] = "it waited for memory",
+        [API_STALL_MEMORY] = "it was waiting for memory",
         [API_STALL_BLOCKED] = "it was blocked or stopped",
     };
     const struct account before = watch.account;
@@ -127,11 +127,11 @@ report(struct agent *agent, int64_t ms, const struct span *span, struct mono now
     watch.logged_ms = ms;
     log_write(LOG_LEVEL_WARN,
               "loop_stall",
-              "the event loop was %lld ms late: %s%s%s (ran %lld ms, queued %lld ms, %lld pages "
+              "the agent was delayed by %lld ms: %s%s%s (ran %lld ms, queued %lld ms, %lld pages "
               "read in; pressure: cpu %s %%, io %s %%, memory %s %%)",
               (long long)ms,
               WHY[cause],
-              is_named ? ", in " : "",
+              is_named ? ", during " : "",
               is_named ? span->what : "",
               (long long)spent.ran_ms,
               (long long)spent.queued_ms,

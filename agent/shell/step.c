@@ -110,8 +110,9 @@ notify_manager(const struct core *core)
                    sizeof status,
                    "%s%s",
                    core_has_lease(core) ? "primary" : "not the primary",
-                   rule_waits_for_operator(core->rule) ? "; waits for an operator: hactl status"
-                                                       : "");
+                   rule_waits_for_operator(core->rule)
+                       ? "; waiting for an administrator: run hactl status"
+                       : "");
     notify_alive(core->now.ms, lease_ms + core->config.lapse_ms, status);
 }
 

@@ -87,7 +87,10 @@ propose(struct agent *agent, const struct backup_record *record, bool is_of_requ
         document_check_size(b->candidate.bytes, b->candidate.len, agent->core.state.level, &err) !=
             HA_OK) {
         if (!b->is_full_logged) {
-            log_write(LOG_LEVEL_ERROR, "backup", "no backup can be recorded: %s", err.text);
+            log_write(LOG_LEVEL_ERROR,
+                      "backup",
+                      "cannot record backups in the cluster's shared state: %s",
+                      err.text);
         }
         b->is_full_logged = true;
         return;
@@ -169,8 +172,11 @@ serve_change(struct agent *agent, const struct api_view *view)
 
     if (mono_reached(view->now, b->change.deadline)) {
         b->is_of_request = false;
-        api_answer_refuse(
-            &answer, 504, REASON_OUTCOME_UNKNOWN, "no majority has confirmed it; see hactl status");
+        api_answer_refuse(&answer,
+                          504,
+                          REASON_OUTCOME_UNKNOWN,
+                          "a majority of the members has not confirmed the request, so its outcome "
+                          "is unknown; run hactl status");
         finish(agent, &b->change, &answer);
     } else if (!b->is_proposing) {
         struct err err = {0};
@@ -198,7 +204,8 @@ on_listed(struct agent *agent, int status)
     if (status == 0 && asprintf(&text, "{\"backups\":[%s]}\n", rows) >= 0) {
         api_answer_text(&answer, 200, "application/json", text);
     } else if (mono_reached(clock_mono(), b->listing.deadline)) {
-        api_answer_refuse(&answer, 504, REASON_FAILED, "the repository does not answer in time");
+        api_answer_refuse(
+            &answer, 504, REASON_FAILED, "the backup repository did not respond in time");
     } else {
         api_answer_refuse(&answer, 502, REASON_FAILED, "%s", b->list.said);
     }
@@ -216,12 +223,14 @@ agent_backup_on_request(struct agent *agent,
     struct api_answer answer = {0};
 
     if (w->is_set) {
-        api_answer_refuse(&answer, 503, REASON_BUSY, "this agent works on another such request");
+        api_answer_refuse(
+            &answer, 503, REASON_BUSY, "this agent is busy with another backup request; try again");
     } else if (!is_change && agent->config.backup.repository[0] == '\0') {
         api_answer_refuse(&answer,
                           503,
                           REASON_NO_REPOSITORY,
-                          "this member has no HA_BACKUP: see docs/guide/backup-and-recovery.md");
+                          "backups are not configured on this member, because HA_BACKUP is not "
+                          "set. See docs/guide/backup-and-recovery.md");
     } else if (is_change && !backup_read_request(request, &b->wanted)) {
         api_answer_error(&answer,
                          400,
@@ -341,13 +350,15 @@ start_job(struct agent *agent, const struct picture *p)
     b->runner.is_stopped = b->runner.has_ended = false;
     if (backup_repository_sum(agent->config.backup.repository) != b->record.repository) {
         pg_text_free(&b->job.rows);
-        backup_text_copy(b->job.said, BACKUP_TEXT_MAX, "its HA_BACKUP differs from the primary's");
+        backup_text_copy(b->job.said,
+                         BACKUP_TEXT_MAX,
+                         "HA_BACKUP on this member differs from HA_BACKUP on the primary");
         on_job_ended(agent, 1);
         return;
     }
     log_write(LOG_LEVEL_INFO,
               "backup",
-              "job %lld begins here: %s",
+              "starting job %lld on this member: %s",
               (long long)job->number,
               backup_kind_name(job->kind));
     backup_run_start(&b->job, agent, &order, on_job_ended);
@@ -402,7 +413,10 @@ static void
 on_server_ended(struct agent *agent, int status)
 {
     if (agent->backup->served != 0) {
-        log_write(LOG_LEVEL_WARN, "backup", "the server on HA_BACKUP_PORT ended with %d", status);
+        log_write(LOG_LEVEL_WARN,
+                  "backup",
+                  "the backup server on HA_BACKUP_PORT exited with status %d",
+                  status);
         agent->backup->served = 0;
         agent->backup->serve_at = mono_add(clock_mono(), SERVE_AGAIN_MS);
     }
@@ -574,8 +588,10 @@ announce(struct agent *agent, enum backup_topic topic)
     } else {
         (void)snprintf(e.text,
                        sizeof e.text,
-                       "%s by %s: %s",
-                       backup_topic_name(topic),
+                       "%s completed on %s: %s",
+                       topic == TOPIC_DRILL    ? "test restore"
+                       : topic == TOPIC_VERIFY ? "backup verification"
+                                               : "backup",
                        result->node,
                        result->text);
     }
@@ -626,10 +642,11 @@ agent_backup_judge(struct agent *agent,
     for (size_t at = 0;
          agent->backup->record.repository != 0 && document_next(candidate, &at, &e);) {
         if (e.section == DOCUMENT_POSTGRES && pg_backup_owns(e.name) && !document_has(before, &e)) {
-            verdict(
-                agent,
-                &(struct err){.code = HA_EINVAL,
-                              .text = "HA_BACKUP sets archive_mode and archive_command itself"});
+            verdict(agent,
+                    &(struct err){
+                        .code = HA_EINVAL,
+                        .text = "you cannot set archive_mode, archive_command or archive_library "
+                                "while HA_BACKUP is set, because Hawser manages WAL archiving"});
             return;
         }
     }

@@ -46,7 +46,10 @@ static void
 on_cleaned(struct agent *agent, int status)
 {
     if (status != 0) {
-        log_write(LOG_LEVEL_WARN, "backup", "a copy is left: %s", agent->backup_open->cleaner.said);
+        log_write(LOG_LEVEL_WARN,
+                  "backup",
+                  "could not remove a temporary restored copy: %s",
+                  agent->backup_open->cleaner.said);
     }
 }
 
@@ -81,7 +84,7 @@ on_ended(struct agent *agent, int status)
     (void)text_copy(o->ended, sizeof o->ended, o->is_closing ? "" : o->server.said);
     log_write(LOG_LEVEL_INFO,
               "backup",
-              "the copy of %s has ended: %s",
+              "the restored copy (target %s) is no longer open: %s",
               o->time,
               o->is_closing ? "closed on request" : o->ended);
     o->is_closing = false;
@@ -139,7 +142,10 @@ start(struct agent *agent, const json_t *body, json_int_t idle_s)
         .lsn = picture.leader == NULL ? 0 : picture.leader->status.pg.lsn,
         .is_of_open = true};
 
-    log_write(LOG_LEVEL_INFO, "backup", "the backups are opened at %s", o->time);
+    log_write(LOG_LEVEL_INFO,
+              "backup",
+              "restoring a read-only copy from the backups (target %s)",
+              o->time);
     backup_run_start(&o->server, agent, &order, on_ended);
 }
 
@@ -177,7 +183,8 @@ change(struct agent *agent, const json_t *body, struct api_answer *refusal)
 
     if (strcmp(get_text(body, "action"), "close") == 0 && json_object_size(body) == 1) {
         if (open_at == NULL && !is_closing(o)) {
-            api_answer_refuse(refusal, 409, REASON_NOT_FOUND, "no backups are open on %s", name);
+            api_answer_refuse(
+                refusal, 409, REASON_NOT_FOUND, "no restored copy is open on %s", name);
             return false;
         }
         o->is_closing = o->server.child != NULL;
@@ -192,15 +199,20 @@ change(struct agent *agent, const json_t *body, struct api_answer *refusal)
             "or a time with its zone, \"idle_seconds\": 1 to %d, \"database\": a name}",
             IDLE_MAX_S);
     } else if (is_closing(o)) {
-        api_answer_refuse(refusal, 503, REASON_BUSY, "%s still removes the last copy", name);
+        api_answer_refuse(refusal,
+                          503,
+                          REASON_BUSY,
+                          "%s is still removing the previous restored copy; try again",
+                          name);
     } else if (open_at != NULL && !has_all_of(o, body)) {
         api_answer_refuse(refusal,
                           409,
                           REASON_BACKUPS_OPEN,
-                          "the backups are open on %s at %s%s%s; first: hactl backups close",
+                          "a restored copy is already open on %s (target %s%s%s). To close it, "
+                          "run: hactl backups close",
                           name,
                           open_at,
-                          o->database[0] == '\0' ? "" : ", with only ",
+                          o->database[0] == '\0' ? "" : ", only the database ",
                           o->database);
     } else {
         if (open_at == NULL) {
@@ -224,7 +236,7 @@ backup_open_on_request(struct agent *agent,
         api_answer_refuse(&answer,
                           409,
                           REASON_NO_REPOSITORY,
-                          "%s has no database with HA_BACKUP",
+                          "%s has no database, or HA_BACKUP is not set there",
                           agent->core.config.name);
     } else {
         backup_open_tidy(agent);

@@ -60,7 +60,8 @@ agent_at_risk_on_request(struct agent *agent,
     if (a->n == HA_COUNT_OF(a->tickets)) {
         struct api_answer answer = {0};
 
-        api_reply_busy(REASON_BUSY, "too many requests wait for this look", &answer);
+        api_reply_busy(
+            REASON_BUSY, "too many requests are waiting for this check; try again", &answer);
         api_answer_send(exchange, &answer);
         return;
     }

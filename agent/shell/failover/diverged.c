@@ -202,13 +202,17 @@ may_begin(struct agent *agent, const char *action, const char *id, struct api_an
         api_answer_refuse(refusal,
                           409,
                           REASON_NOT_FOUND,
-                          "this member has no such case; hactl diverged lists them");
+                          "this member has no such case; to list the cases, run: hactl diverged");
     } else if (d->is_waiting) {
-        api_answer_refuse(refusal, 503, REASON_BUSY, "this agent still works on case %s", d->id);
+        api_answer_refuse(
+            refusal, 503, REASON_BUSY, "this agent is still working on case %s; try again", d->id);
     } else if ((is_open && !is_this_open && strcmp(action, "open") == 0) ||
                (is_this_open && strcmp(action, "discard") == 0)) {
-        api_answer_refuse(
-            refusal, 409, REASON_CASE_OPEN, "a case is open: hactl diverged close %s", d->open_id);
+        api_answer_refuse(refusal,
+                          409,
+                          REASON_CASE_OPEN,
+                          "a case is open. To close it, run: hactl diverged close %s",
+                          d->open_id);
     } else if (!is_this_open && strcmp(action, "close") == 0) {
         api_answer_refuse(refusal, 409, REASON_CASE_NOT_OPEN, "case %s is not open", id);
     } else {
@@ -289,7 +293,10 @@ on_archived(struct agent *agent, int status)
     json_t *list = list_cases(agent);
 
     if (status != 0) {
-        log_write(LOG_LEVEL_WARN, "diverged", "kept WAL is not archived yet: %s", d->archiver.said);
+        log_write(LOG_LEVEL_WARN,
+                  "diverged",
+                  "the saved WAL of diverged commits is not archived yet: %s",
+                  d->archiver.said);
     }
     d->archive_at_ms = 0;
     d->archive_pause_ms *= d->archive_pause_ms < ARCHIVE_PAUSE_MAX_MS / 2 ? 2 : 1;
@@ -321,20 +328,22 @@ announce(struct agent *agent, const struct pg_diverged_facts *facts)
         log_write_rule(LOG_LEVEL_ERROR,
                        RULE_DIVERGED_UNSAVED,
                        "commits_unsaved",
-                       "it cannot save commits that are not in the cluster's history");
+                       "this member has commits that the cluster does not have, and cannot save "
+                       "them; run hactl diverged");
     } else if (facts->n_cases - facts->n_unsaved > told->n_cases - told->n_unsaved) {
-        log_write_rule(LOG_LEVEL_WARN,
-                       RULE_DIVERGED_KEPT,
-                       "commits_kept",
-                       "it keeps %llu commits that are not in the cluster's history",
-                       (unsigned long long)facts->n_commits);
+        log_write_rule(
+            LOG_LEVEL_WARN,
+            RULE_DIVERGED_KEPT,
+            "commits_kept",
+            "this member has saved %llu commits that the cluster does not have; run hactl diverged",
+            (unsigned long long)facts->n_commits);
     }
     if (facts->newest[0] != '\0' && strcmp(facts->newest, told->newest) != 0) {
         (void)snprintf(e.subject, sizeof e.subject, "%s", core->config.name);
         (void)snprintf(e.text,
                        sizeof e.text,
-                       "commits on %s that are not in the cluster's history: %llu; see hactl "
-                       "diverged show %s",
+                       "%s has commits that the cluster does not have (%llu in total). To see "
+                       "them, run: hactl diverged show %s",
                        core->config.name,
                        (unsigned long long)facts->newest_commits,
                        facts->newest);

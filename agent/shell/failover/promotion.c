@@ -64,8 +64,8 @@ ask_again(struct agent *agent, const char *fault, bool is_news)
 
     (void)snprintf(p->problem,
                    sizeof p->problem,
-                   "pre_promote vetoed the promotion (%.40s), and no other member can take over. "
-                   "Remove the cause: %s asks again every %d s",
+                   "the pre_promote hook refused the promotion (%.40s), and no other member can "
+                   "take over. Fix the cause; %s runs the hook again every %d s",
                    fault,
                    agent->config.core.name,
                    ASK_AGAIN_MS / 1000);
@@ -86,15 +86,15 @@ step_back(struct agent *agent, const char *fault)
     p->aside_until = mono_add(p->vetoed_at, aside_ms);
     (void)snprintf(p->problem,
                    sizeof p->problem,
-                   "pre_promote vetoed the promotion (%.40s), so %s counts as nofailover for %u s. "
-                   "Remove the cause, then type: hactl reload %s",
+                   "the pre_promote hook refused the promotion (%.40s), so %s is not eligible for "
+                   "a failover for %u s. Fix the cause, then run: hactl reload %s",
                    fault,
                    name,
                    aside_ms / 1000,
                    name);
     announce_veto(agent);
     stand_aside(agent, true);
-    finish(agent, HA_EREFUSED, "pre_promote vetoed it");
+    finish(agent, HA_EREFUSED, "the pre_promote hook refused the promotion");
 }
 
 static void
@@ -133,7 +133,7 @@ on_verdict(void *data, const char *fault)
     const int rc = postgres_promote(agent->postgres, p->timeline, p->next);
 
     if (rc != HA_OK) {
-        finish(agent, rc, "it could not be started");
+        finish(agent, rc, "the operation could not be started");
     }
 }
 
@@ -171,7 +171,7 @@ promotion_cancel(struct agent *agent)
 {
     if (agent->promotion.state != PROMOTION_NONE) {
         hooks_cancel_pre_promote(agent->hooks);
-        finish(agent, HA_ECANCELED, "cut short");
+        finish(agent, HA_ECANCELED, "interrupted");
     }
 }
 

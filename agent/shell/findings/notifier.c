@@ -199,7 +199,7 @@ record_events(struct agent *agent, const json_t *findings, uint8_t kind)
         (void)snprintf(e.text,
                        sizeof e.text,
                        "%s%s",
-                       kind == HAPPENED_FINDING_ENDED ? "over: " : "",
+                       kind == HAPPENED_FINDING_ENDED ? "resolved: " : "",
                        get_text(f, "text"));
         journal_add(agent, &e);
     }

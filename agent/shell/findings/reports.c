@@ -120,8 +120,10 @@ on_written(void *data)
     struct agent_reports *r = ((struct agent *)data)->reports;
 
     if (r->file_errno != 0 && !r->has_complained) {
-        log_write(
-            LOG_LEVEL_WARN, "findings", "the file " FILE_NAME ": %s", strerror(r->file_errno));
+        log_write(LOG_LEVEL_WARN,
+                  "findings",
+                  "cannot write the file " FILE_NAME ": %s",
+                  strerror(r->file_errno));
     }
     r->has_complained = r->file_errno != 0;
     free(r->file_text);
@@ -393,7 +395,8 @@ reports_on_probe(struct agent *agent,
         }
         api_reply(&(struct err){0}, &answer);
     } else {
-        api_answer_error(&answer, 400, "wanted: an object with gateway, host, kind and why");
+        api_answer_error(
+            &answer, 400, "the request must be a JSON object with gateway, host, kind and why");
     }
     json_decref(word);
     api_answer_send(exchange, &answer);
@@ -408,10 +411,13 @@ set_mute(struct api_board *board, const json_t *body, struct api_answer *answer)
     const int64_t now_ms = (int64_t)clock_wall_ms();
 
     if (findings_kind(code) == NULL) {
-        api_answer_error(answer, 400, "no finding has that code; hactl mute lists those that hold");
+        api_answer_error(
+            answer,
+            400,
+            "unknown finding code; to list the codes of the current findings, run: hactl mute");
     } else if (!json_is_integer(json_object_get(body, "seconds")) || seconds < 0 ||
                seconds > MUTE_MAX_S) {
-        api_answer_error(answer, 400, "seconds: allowed: 0 to %d", MUTE_MAX_S);
+        api_answer_error(answer, 400, "seconds must be a whole number from 0 to %d", MUTE_MAX_S);
     } else {
         json_t *entry = json_object();
 
@@ -438,11 +444,13 @@ reports_on_request(struct agent *agent,
 
         api_reply_with(&(struct err){0}, json_pack("{s:I}", "forgotten", (json_int_t)n), &answer);
     } else if (get_text(body, "test")[0] == 0) {
-        api_answer_error(&answer, 400, "allowed: an object with mute, test or forget_gateways");
+        api_answer_error(
+            &answer, 400, "the request must be a JSON object with mute, test or forget_gateways");
     } else if (notifier_test(r->notifier, get_text(body, "test"))) {
         api_reply(&(struct err){0}, &answer);
     } else {
-        api_reply_busy(REASON_BUSY, "this agent has no receiver: see HA_NOTIFY", &answer);
+        api_reply_busy(
+            REASON_BUSY, "this agent has no notification channel; set HA_NOTIFY", &answer);
     }
     json_decref(body);
     api_cache_expire(&agent->pages);
@@ -476,9 +484,10 @@ reports_on_weakened(struct agent *agent,
     struct api_answer answer = {0};
 
     if (text == NULL || text[0] == '\0') {
-        api_answer_error(&answer, 400, "allowed: an object with the text weakened");
+        api_answer_error(
+            &answer, 400, "the request must be a JSON object with a text in the key weakened");
     } else if (agent->core.config.kind == MEMBER_WITNESS) {
-        api_reply_busy(REASON_NO_DATABASE, "a witness has no hooks", &answer);
+        api_reply_busy(REASON_NO_DATABASE, "a witness does not run hooks", &answer);
     } else {
         (void)snprintf(e.text, sizeof e.text, "%s", text);
         journal_add(agent, &e);

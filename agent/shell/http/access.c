@@ -98,7 +98,7 @@ identify(struct agent *agent,
         (void)reason_set(err,
                          HA_EAUTH,
                          REASON_CLIENT_EXPELLED,
-                         "%s is expelled: ask from another machine",
+                         "%s was expelled from the cluster; send the request from another machine",
                          request->remote);
         return HA_EAUTH;
     }
@@ -136,12 +136,12 @@ is_allowed(struct agent *agent,
         (void)reason_set(&err,
                          HA_EAUTH,
                          REASON_ROLE_TOO_LOW,
-                         "an observer changes nothing: this needs the role operator");
+                         "the role observer is read-only; this request needs the role operator");
     } else if (rc == HA_OK) {
         (void)reason_set(&err,
                          HA_EAUTH,
                          REASON_ROLE_TOO_LOW,
-                         "signed with %s, but this needs the role %s: set %s_FILE",
+                         "the request was signed with %s, but it needs the role %s; set %s_FILE",
                          http_role_variable(key->role),
                          http_role_name(needed),
                          http_role_variable(needed));

@@ -105,7 +105,7 @@ audit_open(struct agent *agent)
     agent->audit = audit_trail_open(fs_posix(), agent->config.state_dir, &n_damaged);
     if (n_damaged > 0) {
         (void)snprintf(
-            outcome, sizeof outcome, "damaged lines in the audit's files: %zu", n_damaged);
+            outcome, sizeof outcome, "damaged lines in the audit log files: %zu", n_damaged);
     }
     audit_act(agent, "process", "agent", "version " HAWSER_VERSION " starts", outcome);
 }
@@ -128,7 +128,7 @@ audit_watch(struct agent *agent)
         log_write_rule(LOG_LEVEL_WARN,
                        RULE_AUDIT_NOT_WRITTEN,
                        "audit_failed",
-                       "the audit cannot be written: %s",
+                       "cannot write the audit log: %s",
                        problem);
     }
     agent->audit_problem = problem[0] == 0 ? NULL : problem;
@@ -263,7 +263,8 @@ audit_page_of(const struct audit_trail *trail,
 
     if (query[0] != 0 && (!http_query_get(query, "after", after, sizeof after) || after[0] == 0 ||
                           after[strspn(after, "0123456789")] != 0)) {
-        api_answer_error(out, 400, "allowed: ?after= with the number of a record, or no query");
+        api_answer_error(
+            out, 400, "invalid query; allowed: ?after= with the number of a record, or no query");
         return;
     }
     api_answer_text(

@@ -122,8 +122,8 @@ watch_on_request(struct agent *agent,
         api_answer_refuse(&refusal,
                           503,
                           REASON_BUSY,
-                          "too many watchers; allowed: %d, and %d from one address; ask "
-                          "/hawser/status instead",
+                          "too many clients are watching (the limit is %d, and %d from one "
+                          "address); poll /hawser/status instead",
                           AGENT_WATCHERS_MAX,
                           PLACES_PER_ADDRESS);
         api_answer_send(exchange, &refusal);

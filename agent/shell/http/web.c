@@ -190,7 +190,8 @@ ask_core(struct agent *agent,
     struct api_answer answer = {0};
 
     if (place < 0) {
-        api_reply_busy(REASON_BUSY, "too many requests wait for an answer", &answer);
+        api_reply_busy(
+            REASON_BUSY, "too many requests are waiting for a response; try again", &answer);
         audit_and_send(agent, exchange, &answer);
         return;
     }
@@ -311,7 +312,9 @@ send_log(const struct agent *agent,
 
     if (query[0] != 0 && !http_query_get(query, "after", after, sizeof after)) {
         api_answer_error(
-            &answer, 400, "allowed: ?after= with cursors of earlier answers, or no query");
+            &answer,
+            400,
+            "invalid query; allowed: ?after= with cursors from earlier responses, or no query");
     } else {
         api_answer_text(&answer,
                         200,
@@ -425,14 +428,13 @@ serve_unknown(struct agent *agent,
 
     if (!api_is_change(request)) {
         api_answer_error(
-            &answer,
-            404,
-            "no such page; there are /hawser/status, /hawser/history and /hawser/explain");
+            &answer, 404, "no such page; try /hawser/status, /hawser/history or /hawser/explain");
         api_answer_send(exchange, &answer);
         return;
     }
     if (other != NULL) {
-        api_answer_error(&answer, 405, "allowed: %s %s", other->method, other->path);
+        api_answer_error(
+            &answer, 405, "wrong HTTP method; allowed: %s %s", other->method, other->path);
     } else {
         api_answer_error(&answer, 404, "no such request; see docs/reference/http-api.md");
     }

@@ -54,7 +54,7 @@ hand_to_postgres(struct agent *agent, struct err *err)
     }
     trust_text_free(server);
     trust_text_free(cas);
-    return rc == HA_OK ? HA_OK : err_prefix(err, "PostgreSQL cannot get its certificate");
+    return rc == HA_OK ? HA_OK : err_prefix(err, "cannot install PostgreSQL's certificate");
 }
 
 const char *
@@ -78,7 +78,7 @@ on_change(struct agent *agent)
     }
     log_write(LOG_LEVEL_INFO,
               "certificates",
-              "new certificates are in force, valid for %lld days",
+              "new certificates are in effect, and are valid for %lld days",
               (long long)((trust_keeper_expiry(&agent->trust) - now_s()) / TRUST_DAY_S));
 }
 

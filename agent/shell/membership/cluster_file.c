@@ -39,8 +39,8 @@ read_file(struct config *c, struct err *err)
     if (config_parse_cluster_id("", id, &c->core.cluster_id, NULL) != HA_OK) {
         return err_set(err,
                        HA_ECORRUPT,
-                       "HA_CLUSTER_FILE=%s: it begins with no cluster's ID; allowed: another "
-                       "member's file, or no such file for a new cluster",
+                       "HA_CLUSTER_FILE=%s: the file does not begin with a cluster ID. Copy the "
+                       "file from another member, or remove it if you are creating a new cluster",
                        c->cluster_file);
     }
     make_text(c, c->core.cluster_id, here);
@@ -56,8 +56,8 @@ cluster_file_load(struct config *c, const struct durable *durable, struct err *e
     if (wanted != 0 && durable->cluster_id != 0 && durable->cluster_id != wanted) {
         return err_set(err,
                        HA_EREFUSED,
-                       "HA_CLUSTER_ID=%s: HA_STATE_DIR belongs to another cluster, %016llx; "
-                       "allowed: this node's own volume, an empty one, or that ID",
+                       "HA_CLUSTER_ID=%s, but HA_STATE_DIR belongs to another cluster, %016llx. "
+                       "Mount this node's own volume or an empty one, or correct HA_CLUSTER_ID",
                        c->cluster_id,
                        (unsigned long long)durable->cluster_id);
     }
@@ -85,12 +85,12 @@ write_in_pool(void *data)
     const int dir = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
     if (dir < 0 || flock(dir, LOCK_EX) != 0 || !small_file_replace(dir, name, &file)) {
-        log_write(
-            LOG_LEVEL_WARN,
-            "cluster_file",
-            "HA_CLUSTER_FILE=%s: %s; without its data, this node could found a second cluster",
-            path,
-            strerror(errno));
+        log_write(LOG_LEVEL_WARN,
+                  "cluster_file",
+                  "cannot write HA_CLUSTER_FILE=%s: %s. If this node loses its data, it could "
+                  "create a second cluster",
+                  path,
+                  strerror(errno));
     }
     if (dir >= 0) {
         (void)close(dir);

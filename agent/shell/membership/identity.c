@@ -49,14 +49,13 @@ identity_key(const char *state_dir, uint64_t nonce, uint8_t out[KEY_BYTES], stru
                 "the kernel has random numbers");
         rc = fs_replace(fs_posix(), state_dir, &content, NULL, err);
     } else if (rc == HA_OK && len != sizeof seed) {
-        rc = err_set(
-            err,
-            HA_ECORRUPT,
-            "%s/" KEY_FILE
-            " has %zu bytes, not %zu: empty HA_STATE_DIR, and this agent joins as a new member",
-            state_dir,
-            len,
-            sizeof seed);
+        rc = err_set(err,
+                     HA_ECORRUPT,
+                     "%s/" KEY_FILE " is damaged: it has %zu bytes instead of %zu. If you empty "
+                     "HA_STATE_DIR, this agent joins as a new member",
+                     state_dir,
+                     len,
+                     sizeof seed);
     }
     (void)snprintf(life, sizeof life, "%016llx", (unsigned long long)nonce);
     if (rc == HA_OK && key_derive(seed, sizeof seed, KEY_LABEL_MEMBER, life, out) != HA_OK) {
@@ -82,7 +81,8 @@ identity_read_address(const char *state_dir, char out[HA_ADDRESS_MAX], struct er
         return err_set(err,
                        HA_ECORRUPT,
                        "%s/" IDENTITY_ADDRESS_FILE
-                       " holds no IP address; allowed: this node's, or no such file",
+                       " does not contain an IP address. Write this node's address into the file, "
+                       "or remove the file",
                        state_dir);
     }
     return HA_OK;

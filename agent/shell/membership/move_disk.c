@@ -52,11 +52,11 @@ move_document(const struct move *move, struct raft_offline *log)
     document_draft_open(draft, after);
     if (document_move(before, move, draft, &err) != HA_OK ||
         document_check_size(after->bytes, after->len, log->state.level, &err) != HA_OK) {
-        log_write(LOG_LEVEL_ERROR,
-                  "move",
-                  "tags and the settings of single members keep the former addresses, so declare "
-                  "them again: %s",
-                  err.text);
+        log_write(
+            LOG_LEVEL_ERROR,
+            "move",
+            "tags and per-member settings still refer to the old addresses, so set them again: %s",
+            err.text);
     } else if (after->len != before->len || memcmp(after->bytes, before->bytes, after->len) != 0) {
         const struct document_change change = {.replaces = before->version,
                                                .wall_ms = clock_wall_ms(),
@@ -130,16 +130,16 @@ carry_out(const struct config *c,
                                           : raft_offline_follow(fs_posix(), dir, order->term, err);
     }
     if (rc != HA_OK) {
-        return err_prefix(err, "the change of addresses");
+        return err_prefix(err, "cannot change the members' addresses");
     }
     /* After a swap the list is the founders' again, and Raft would begin a second time. */
     durable->is_bootstrapped = false;
     durable->founded = 0;
     log_write(LOG_LEVEL_INFO,
               "move",
-              "the addresses are changed; this member %s",
-              order->source == durable->id ? "had the newest log"
-                                           : "gets the log from another one");
+              "the members' addresses were changed; this member %s",
+              order->source == durable->id ? "had the newest Raft log"
+                                           : "gets the Raft log from another member");
     return durable_save(fs_posix(), dir, durable, err);
 }
 
@@ -175,11 +175,12 @@ compare_address(struct agent *agent, struct durable *durable, struct err *err)
     int rc = HA_OK;
 
     if (self != NULL && strcmp(self->address, c->core.address) != 0) {
-        log_write(LOG_LEVEL_WARN,
-                  "move",
-                  "HA_STATE_DIR is that of %s, and this is %s",
-                  self->address,
-                  c->core.address);
+        log_write(
+            LOG_LEVEL_WARN,
+            "move",
+            "the state in HA_STATE_DIR belongs to the address %s, but this node's address is %s",
+            self->address,
+            c->core.address);
         alone.move.rows[0].id = durable->id;
         memcpy(alone.move.rows[0].to, c->core.address, HA_ADDRESS_MAX);
         rc = state_count_members(state) == 1 && c->core.declaration.n_members == 1

@@ -117,7 +117,8 @@ judge(const struct agent *agent, struct move_order *order, struct err *err)
     const struct raft_offline *log = agent->waiting_log;
 
     if (order->id != core->durable.id) {
-        return reason_refuse(err, REASON_UNKNOWN_MEMBER, "this agent is another member");
+        return reason_refuse(
+            err, REASON_UNKNOWN_MEMBER, "the request is meant for a different member");
     }
     if (agent->restarts_for_move || core_is_stopping(core)) {
         return reason_refuse(err, REASON_OPERATION_RUNNING, "this agent is stopping");
@@ -127,10 +128,16 @@ judge(const struct agent *agent, struct move_order *order, struct err *err)
     }
     if (log == NULL || order->start != core->durable.boots || order->term <= log->term ||
         order->term - log->term > TERM_STEP_MAX) {
-        return reason_refuse(err, REASON_REFUSED, "this agent's log is not the compared one");
+        return reason_refuse(
+            err,
+            REASON_REFUSED,
+            "this agent's Raft log is not the one that hactl compared; run the command again");
     }
     if (!gives_own_address(core, &order->move)) {
-        return reason_refuse(err, REASON_REFUSED, "this agent is at %s", core->config.address);
+        return reason_refuse(err,
+                             REASON_REFUSED,
+                             "the request does not match this agent's address, which is %s",
+                             core->config.address);
     }
     if (order->source == order->id && move_resolve(&order->move, &log->state, err) != HA_OK) {
         const struct err why = *err;

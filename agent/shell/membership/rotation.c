@@ -54,8 +54,8 @@ put_in_force(struct agent *agent, unsigned changed)
                       "secrets",
                       "%s has changed: %s",
                       secrets_variable((enum secret_purpose)p),
-                      agent->config.secrets.of[p].n > 1 ? "it has two generations"
-                                                        : "it has one generation");
+                      agent->config.secrets.of[p].n > 1 ? "two values are accepted, for a rotation"
+                                                        : "one value is accepted");
             audit_act(agent,
                       "secret",
                       "agent",
@@ -94,7 +94,10 @@ on_read(void *data)
 
     memcpy(r->fault, r->err.text, sizeof r->fault);
     if (r->err.code != HA_OK) {
-        log_write(LOG_LEVEL_ERROR, "secrets", "all secrets stay as they were: %s", r->err.text);
+        log_write(LOG_LEVEL_ERROR,
+                  "secrets",
+                  "cannot read the secrets again, so the previous secrets stay in effect: %s",
+                  r->err.text);
     } else if (!agent->is_ending) {
         agent->config.secrets = r->next;
         put_in_force(agent, r->changed);

@@ -298,11 +298,12 @@ conclude(const struct asking *a, size_t *index, struct err *err)
         if (q->kept != NULL ? strcmp(q->kept, q->addresses[i]) != 0 : a->ways[i].is_relayed) {
             refused = i;
         } else if (found < q->n) {
-            return err_set(err,
-                           HA_EREFUSED,
-                           "both %s and %s lead here: one of them is relayed",
-                           q->addresses[found],
-                           q->addresses[i]);
+            return err_set(
+                err,
+                HA_EREFUSED,
+                "both %s and %s reach this container, so another machine forwards one of them",
+                q->addresses[found],
+                q->addresses[i]);
         } else {
             found = i;
         }
@@ -312,18 +313,18 @@ conclude(const struct asking *a, size_t *index, struct err *err)
         return HA_OK;
     }
     if (refused == q->n) {
-        return err_set(err, HA_ENOTFOUND, "no listed address leads here");
+        return err_set(err, HA_ENOTFOUND, "none of the listed addresses reaches this container");
     }
     if (q->kept != NULL) {
         return err_set(err,
                        HA_EREFUSED,
-                       "%s leads here, but this member has been %s",
+                       "%s reaches this container, but this member's address was %s before",
                        q->addresses[refused],
                        q->kept);
     }
     return err_set(err,
                    HA_EREFUSED,
-                   "%s leads here only because another machine relays it",
+                   "%s reaches this container only because another machine forwards it",
                    q->addresses[refused]);
 }
 

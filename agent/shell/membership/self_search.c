@@ -10,7 +10,7 @@
 #include "store/disk/durable.h"
 
 #define WAIT_SAID_MS 15000 /* "it waits" is said so often */
-#define WHY_LOOKING "this agent looks for its own address among the listed ones"
+#define WHY_LOOKING "this agent is still detecting which of the listed addresses is its own"
 
 /* The other ports must lead here as well: the members speak and stream through them. Others are
  * told `why` meanwhile. */
@@ -40,8 +40,8 @@ check_published(const struct config *config, size_t index, const char *why, stru
         if (rc == HA_ENOTFOUND) {
             return err_set(err,
                            rc,
-                           "%s=%u: that port of %s does not lead to this container; allowed: "
-                           "published in host mode, under the same number",
+                           "%s=%u: that port on %s does not reach this container. Publish the port "
+                           "in host mode, with the same number",
                            ports[i].name,
                            ports[i].port,
                            self->address);
@@ -95,12 +95,11 @@ ask_self_once(const struct config *config,
     if (rc == HA_EREFUSED) {
         const struct err found = *err;
 
-        return err_set(
-            err,
-            HA_ENOTFOUND,
-            "%s; allowed: NODE_IP set, or this node's address written to %s/" IDENTITY_ADDRESS_FILE,
-            found.text,
-            config->state_dir);
+        return err_set(err,
+                       HA_ENOTFOUND,
+                       "%s. Set NODE_IP, or write this node's address to %s/" IDENTITY_ADDRESS_FILE,
+                       found.text,
+                       config->state_dir);
     }
     if (rc != HA_ENOTFOUND) {
         return rc == HA_OK ? check_published(config, *index, why, err) : rc;
@@ -111,13 +110,14 @@ ask_self_once(const struct config *config,
         (void)snprintf(
             listed + used, sizeof listed - used, "%s%s", used > 0 ? " " : "", addresses[i]);
     }
-    return err_set(err,
-                   HA_ENOTFOUND,
-                   "no listed address (%s) leads to port %u of this container: either this node is "
-                   "not in PRIMARY_IP, REPLICAS_IP, READER_IPS or WITNESS_IPS, or HA_HTTP_PORT is "
-                   "not published in host mode; allowed: either of them corrected, or NODE_IP set",
-                   listed,
-                   config->port_http);
+    return err_set(
+        err,
+        HA_ENOTFOUND,
+        "cannot detect this node's address: none of the listed addresses reaches port %u of this "
+        "container. Add this node to PRIMARY_IP, REPLICAS_IP, READER_IPS or WITNESS_IPS, publish "
+        "HA_HTTP_PORT in host mode, or set NODE_IP. The listed addresses are: %s",
+        config->port_http,
+        listed);
 }
 
 int

@@ -20,7 +20,7 @@ check_scope(const struct document_entry *entry, struct err *err)
                ? HA_OK
                : err_set(err,
                          HA_EINVAL,
-                         "an entry for %s only; allowed: for all members",
+                         "this entry cannot be limited to %s; it must apply to all members",
                          entry->scope);
 }
 
@@ -112,7 +112,7 @@ on_catalog_problem(const struct document_entry *problem)
     log_write_rule(LOG_LEVEL_WARN,
                    RULE_NOT_AS_DECLARED,
                    "catalog",
-                   "%s \"%s\" is not as declared: %s",
+                   "%s \"%s\" differs from its configuration: %s",
                    document_section_name(problem->section),
                    problem->name,
                    problem->value);

@@ -97,8 +97,8 @@ saved(void *data)
     if (d->save_err.code != HA_OK) {
         log_write(LOG_LEVEL_WARN,
                   "document",
-                  "after a restart this member has older settings until it has heard Raft's "
-                  "leader: %s",
+                  "cannot save the settings on this member, so after a restart it uses older "
+                  "settings until it reaches the Raft leader: %s",
                   d->save_err.text);
     }
     if (d->is_save_due) {
@@ -155,7 +155,7 @@ agent_document_take(void *data, const struct state *state, const struct document
     document_store_copy(&d->memory.store, store);
     log_write(LOG_LEVEL_INFO,
               "document",
-              "version %" PRIu64 " of the declared settings is in force",
+              "version %" PRIu64 " of the cluster's settings is in effect",
               store->current.version);
     save(agent);
     agent_document_follow(agent);

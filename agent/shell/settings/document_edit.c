@@ -123,7 +123,8 @@ void
 document_on_reply(struct agent *agent, const struct err *outcome)
 {
     static const struct err OVERTAKEN = {
-        .code = HA_EBUSY, .text = "another change came first, or this agent is not a member"};
+        .code = HA_EBUSY,
+        .text = "another change was made at the same time, or this agent is not a member"};
 
     REQUIRE(agent->edit != NULL, "the core answers what it was asked");
     /* Asked again, this agent knows by then whose change came first. */
@@ -136,14 +137,16 @@ may_edit(const struct agent *agent, struct api_answer *answer)
 {
     if (agent->postgres == NULL) {
         api_reply_busy(REASON_NO_DATABASE,
-                       "this agent has no PostgreSQL to check a change with: ask a database member",
+                       "this agent has no PostgreSQL to check the change with; send it to a member "
+                       "with a database",
                        answer);
     } else if (agent->edit != NULL) {
-        api_reply_busy(REASON_BUSY,
-                       agent->edit->command.type == COMMAND_DOCUMENT
-                           ? "an earlier change waits for a majority of the members"
-                           : "another change is being checked",
-                       answer);
+        api_reply_busy(
+            REASON_BUSY,
+            agent->edit->command.type == COMMAND_DOCUMENT
+                ? "an earlier change is still waiting for a majority of the members to confirm it"
+                : "another change is being checked",
+            answer);
     }
     return answer->http.status == 0;
 }
