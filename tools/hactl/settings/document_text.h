@@ -38,10 +38,25 @@ void document_print_diff(const json_t *diff, const char *indent, FILE *to);
  */
 int document_parse(const char *text, size_t len, json_t **page, struct err *err) HA_MUST_CHECK;
 
+/*
+ * Returns true if the parsed text is the printed form of the page `original` that stops inside a
+ * line and lacks the later lines, as a full disk or a broken connection leaves it. A text that
+ * stops at the end of a line does not count, because a script can remove entries in that way.
+ */
+bool document_is_cut_off(const json_t *parsed, const json_t *original);
+
 /* Takes the quotes off a value that is one quoted string, in place. Others stay as they are. */
 void document_unquote(char *value);
 
-/* Spells the keywords of a value, and the blanks between them, as every agent takes them. */
-void document_fold_keywords(const char *section, const char *name, char *value);
+/*
+ * Returns the spelling of a variable's or a tag's value that every release accepts. hactl sends
+ * that spelling, because an agent before 0.3.0 stores what it gets. The result can be longer than
+ * `value` ("4w" becomes "28d"), and lives at least as long.
+ */
+const char *document_canonical(const char *section, const char *name, const char *value);
+
+/* In the options of a role or a database, changes keywords to lower case and tabs to spaces. The
+ * length of `value` does not change. */
+void document_fold_keywords(const char *section, char *value);
 
 #endif
