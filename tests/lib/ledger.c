@@ -142,6 +142,15 @@ bytes_in(const char *printed)
     return strtoull(figure, NULL, 10);
 }
 
+/* The refusal of `accept` starts with "nothing was changed", and then describes a loss. */
+static bool
+shows_no_loss(const char *printed)
+{
+    return printed[0] == 0 || strstr(printed, "no acknowledged commit") == printed ||
+           (strstr(printed, "nothing") == printed &&
+            strstr(printed, "nothing was changed") != printed);
+}
+
 void
 ledger_typed(struct ledger *ledger, const char *command, unsigned member, const char *printed)
 {
@@ -149,8 +158,7 @@ ledger_typed(struct ledger *ledger, const char *command, unsigned member, const 
         "accept --force", "failover --force", "recover", "switchover"};
     struct consent *consent = &ledger->consents[member];
 
-    if (ledger->n == 0 || printed[0] == 0 || strstr(printed, "nothing") == printed ||
-        strstr(printed, "no acknowledged commit") == printed) {
+    if (ledger->n == 0 || shows_no_loss(printed)) {
         return;
     }
     for (size_t i = 0; i < sizeof CONSENTS / sizeof CONSENTS[0]; i++) {

@@ -129,7 +129,8 @@ force(struct sim *sim)
 
         if (other->is_on && other->core.state_index > at->core.state_index) {
             lasting_lose(other); /* it knows that it is no member: the refusal says to stop it */
-        } else if (other->is_on && strstr(at->answer, "or stop them and name them dead") != NULL) {
+        } else if (other->is_on &&
+                   strstr(at->answer, "or stop them and list them in --dead") != NULL) {
             lasting_lose(other);
         }
         if (!c->is_fresh) {

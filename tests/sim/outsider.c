@@ -9,7 +9,7 @@
 
 #define ELECTION_US (2000LL * SIM_MS) /* and a lease, until a start or an end is got over */
 #define TOGETHER_US (100LL * SIM_MS)  /* signals that are so close are one shutdown */
-#define RISK_OF_FORCE "commits that only the missing members have"
+#define RISK_OF_FORCE "commits that only the unreachable members have"
 
 struct table {
     const struct sim *sim;
@@ -188,7 +188,7 @@ note_naming(struct sim_node *named, const char *command)
 {
     struct sim *sim = named->sim;
     struct event e = {.type = EVENT_REQUEST, .request = {.type = REQUEST_DECLARE, .is_anew = true}};
-    const char *printed = "what only the last primary has";
+    const char *printed = "commits that are stored only on the old primary";
     struct plan plan;
 
     memcpy(e.request.primary, named->address, HA_ADDRESS_MAX);

@@ -94,7 +94,7 @@ check_choice(struct sim_node *n, const struct state *before, const struct reign_
         strcmp(row->why, "planned shutdown of the primary") == 0) {
         return;
     }
-    if (strcmp(row->why, "it cannot compare its WAL with every member's") == 0 &&
+    if (strcmp(row->why, "it cannot compare its WAL with that of every member") == 0 &&
         row->holder == before->holder) {
         return; /* the only server that could acknowledge stays the same */
     }
