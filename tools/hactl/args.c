@@ -26,7 +26,9 @@ static const struct {
     const char *name;
     const char *why;
 } MISSING[] = {
-    {"remove", "there is no DCS to remove a cluster from: remove the stack and its volumes"},
+    {"remove",
+     "Hawser has no external configuration store (DCS) to remove a cluster from. To delete a "
+     "cluster, remove its stack and its volumes"},
 };
 
 const struct verb *
@@ -62,8 +64,11 @@ args_check_verb(const char *word, struct err *err)
     for (size_t i = 0; i < HA_COUNT_OF(VERBS); i++) {
         nearest_offer(&nearest, VERBS[i].name);
     }
-    return err_set(
-        err, HA_EINVAL, "%s: unknown verb; see hactl --help%s", word, nearest_hint(&nearest, ""));
+    return err_set(err,
+                   HA_EINVAL,
+                   "%s: unknown command; see hactl --help%s",
+                   word,
+                   nearest_hint(&nearest, ""));
 }
 
 /* Options are noted first and taken at the end, because they may stand before their verb. */
@@ -159,7 +164,7 @@ refuse_option(int key, const char *argument, const char *verb, struct err *err)
                    "%.*s: %s; see hactl %s%s--help%s",
                    (int)strcspn(name, "="),
                    name,
-                   key == ':' ? "this option lacks its argument" : "unknown option",
+                   key == ':' ? "this option needs a value" : "unknown option",
                    verb,
                    verb[0] == 0 ? "" : " ",
                    key == ':' ? "" : option_hint(name, verb));
@@ -267,7 +272,7 @@ args_parse(int argc, char **argv, struct options *out, struct err *err)
         } else if (row == NULL && out->verb != NULL) {
             return err_set(err,
                            HA_EINVAL,
-                           "hactl %s takes no --%s; see hactl %s --help",
+                           "hactl %s does not accept --%s; see hactl %s --help",
                            name,
                            p.given[i].name,
                            name);
@@ -284,7 +289,7 @@ args_parse(int argc, char **argv, struct options *out, struct err *err)
         return HA_OK;
     }
     if (out->verb == NULL) {
-        return err_set(err, HA_EINVAL, "a verb is missing; see hactl --help");
+        return err_set(err, HA_EINVAL, "no command was given; see hactl --help");
     }
     const struct verb *verb = args_verb(out->verb);
 

@@ -36,7 +36,8 @@ check_cluster(struct context *c)
 
     if (best != NULL && strcmp(picture_text(best, "scope"), c->options.words[0]) != 0) {
         (void)fprintf(c->err,
-                      "hactl: these agents are the cluster %s, not %s; --url names others\n",
+                      "hactl: connected to the cluster %s, not to %s. To contact another cluster, "
+                      "use --url\n",
                       picture_word(best, "scope"),
                       c->options.words[0]);
         status = EXIT_REFUSED;
@@ -76,11 +77,13 @@ ask_agents(struct context *c, const struct verb *verb)
         return EXIT_USAGE;
     }
     if (c->options.config_file != NULL) {
-        (void)fprintf(c->err,
-                      "hactl: warning: %s is not read: the agents are %s%s\n",
-                      c->options.config_file,
-                      c->agents.urls[0],
-                      c->agents.n > 1 ? " and others (HA_URL, --url)" : " (HA_URL, --url)");
+        (void)fprintf(
+            c->err,
+            "hactl: warning: hactl does not read the configuration file %s. It contacts %s%s\n",
+            c->options.config_file,
+            c->agents.urls[0],
+            c->agents.n > 1 ? " and other agents (to change that, set HA_URL or use --url)"
+                            : " (to change that, set HA_URL or use --url)");
     }
     c->has_color = environment_wants_color(c->options.color, c->out);
     if (client_open(&c->agents, c->err, &err) == HA_OK) {
@@ -113,7 +116,8 @@ offer_word(const struct context *c, const struct verb *verb)
     const char *hint = nearest_hint(&nearest, "");
 
     if (hint[0] != 0) {
-        (void)fprintf(c->err, "hactl: %s %s: unknown word%s\n", verb->name, nearest.typed, hint);
+        (void)fprintf(
+            c->err, "hactl: %s %s: unknown subcommand%s\n", verb->name, nearest.typed, hint);
     }
 }
 

@@ -34,7 +34,7 @@
 #define ROLES_FIRST_MS 500 /* a standby connects again within 200 ms */
 #define ROLES_AGAIN_MS 4000
 #define FIRST_LEASES 4 /* promises to the holder before, and quiet times, last about one */
-#define SHORT_FORK "its WAL ends before the position of its appointment"
+#define SHORT_FORK "it has less WAL than it had when it was chosen as the primary"
 
 /* The server ended: somebody else may and can take the reign now. While the cluster is paused
  * nobody would be appointed. */
@@ -55,17 +55,17 @@ foreign_to_reign(const struct core *core)
         return "the data directory belongs to another cluster";
     }
     if (s->is_opened && pg->control_timeline != s->timeline) {
-        return "the data directory is not on the reign's timeline";
+        return "the data directory is not on the cluster's current timeline";
     }
     if (s->is_opened && pg->lineage != s->lineage) {
-        return "the data directory's history is not the cluster's";
+        return "the data directory has diverged from the cluster's history";
     }
     if (!s->is_opened && s->opened_reign != 0 && pg->control_timeline < state_next_timeline(s)) {
-        return "the data directory was never promoted under this reign";
+        return "the data directory was not promoted after this member was chosen";
     }
     if (!s->is_opened && s->opened_reign != 0 &&
         pg->lineage != lineage_extend(s->lineage, s->timeline, pg->fork_lsn)) {
-        return "the data directory did not leave the newest timeline";
+        return "the data directory did not branch off the cluster's newest timeline";
     }
     return NULL;
 }
@@ -271,7 +271,7 @@ holder_stopped(struct core *core, struct effect_list *fx)
         if (core->server.was_primary_up && core->state.is_opened && is_replaceable) {
             /* Under a rule that waits for an operator, nobody would wait for its WAL. */
             core_explain(core, fx, RULE_PRIMARY_ENDED);
-            vacate_begin(core, fx, 0, "PostgreSQL ended on the primary");
+            vacate_begin(core, fx, 0, "PostgreSQL exited on the primary");
         } else if (core->sick.unreachable_reign == core->state.reign) {
             vacate_begin(core, fx, 0, "no standby can stream from it");
         } else if ((core->server.start_failures >= START_FAILURES_MAX || is_displaced(core)) &&
@@ -286,7 +286,7 @@ holder_stopped(struct core *core, struct effect_list *fx)
             vacate_begin(core, fx, 0, "the data directory belongs to another cluster");
         } else if (core->state.is_opened) {
             /* Promoted, it would begin a second timeline that no record names. */
-            vacate_begin(core, fx, 0, "its data were replaced by another member's");
+            vacate_begin(core, fx, 0, "its data was replaced by another member's data");
         } else if (!may_promote(core, core->pg.control_timeline)) {
             vacate_begin(core, fx, 0, "its WAL is not part of the cluster's history");
         } else if (core->server.start_failures >= START_FAILURES_MAX && holder_may_give_up(core)) {
@@ -455,7 +455,7 @@ serve(struct core *core, struct effect_list *fx)
     server_serves(core);
     if (s->is_opened && core->pg.timeline != 0 &&
         (core->pg.timeline != s->timeline || core->pg.lineage != s->lineage)) {
-        effect_pg_kill(core, fx, "PostgreSQL is not on the reign's timeline");
+        effect_pg_kill(core, fx, "PostgreSQL is not on the cluster's current timeline");
         return;
     }
     if (!s->is_opened && s->opened_reign != 0 && core->pg.lineage != 0 &&
@@ -515,7 +515,7 @@ await_lease(struct core *core, struct effect_list *fx)
         return;
     }
     if (core->pg.run == PG_RUN_STOPPED) {
-        vacate_begin(core, fx, 0, "it gets no lease");
+        vacate_begin(core, fx, 0, "it cannot get permission to write (the lease) from a majority");
     } else if (core->pg.run == PG_RUN_UP && core->pg.is_in_recovery) {
         (void)effect_pg(core, fx, PG_OP_STOP_FAST, NULL);
     }
@@ -554,7 +554,8 @@ holder_step(struct core *core, struct effect_list *fx)
         return;
     }
     if (core->pg.is_in_recovery && core->state.is_opened) {
-        effect_pg_kill(core, fx, "in recovery although it holds the open reign");
+        effect_pg_kill(
+            core, fx, "it is running as a standby, although this member is the active primary");
         return;
     }
     if (core->pg.is_in_recovery && !may_promote(core, core->pg.timeline)) {

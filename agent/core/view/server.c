@@ -273,9 +273,9 @@ server_give_up(struct core *core, struct effect_list *fx)
     }
     effect_pg_kill(core,
                    fx,
-                   op == PG_OP_STOP_FAST ? "the fast shutdown takes too long"
+                   op == PG_OP_STOP_FAST ? "the fast shutdown is taking too long"
                    : is_starting(core)   ? "the start made no progress within HA_START_TIMEOUT_MS"
-                                         : "the operation makes no progress");
+                                         : "the operation is making no progress");
 }
 
 /* Of those that end without a kill nobody will hear: the next may begin. */

@@ -95,7 +95,7 @@ client_end_dump(struct app *app, pid_t pid)
     int status = 0;
 
     if ((pid < 0 || waitpid(pid, &status, 0) != pid || status != 0) && app->err.code == HA_OK) {
-        (void)err_set(&app->err, HA_EFAILED, "the dump is not whole: pg_dump has failed");
+        (void)err_set(&app->err, HA_EFAILED, "pg_dump failed, so the dump is incomplete");
     }
 }
 
@@ -106,8 +106,10 @@ app_dump(struct app *app)
     const int out = fileno(app->change.context->out);
 
     if (isatty(out) == 1) {
-        (void)err_set(
-            &app->err, HA_EINVAL, "a dump is binary; write it to a file, without docker exec -t");
+        (void)err_set(&app->err,
+                      HA_EINVAL,
+                      "the dump is binary data and cannot be shown on a terminal. Redirect it to a "
+                      "file, and do not use docker exec -t");
     }
     app_demand_database(app);
     if (app->err.code == HA_OK) {

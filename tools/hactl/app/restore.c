@@ -21,13 +21,13 @@ static const char ROLES_SQL[] =
     "  AND (dbid = d.oid OR (classid, objid) = (d.tableoid, d.oid)))";
 #define MISSING_ROLES " FROM json_each_text($1) WHERE key NOT IN (SELECT rolname FROM pg_roles)"
 static const char RENAMED_SQL[] =
-    "SELECT format('the role %I was called %I at that time; give it that name for the restore',"
+    "SELECT format('the role %I was named %I at that time. Rename it back before the restore',"
     " rolname, key) FROM json_each_text($1) JOIN pg_roles ON oid = value::oid WHERE rolname <> key";
 
 static const char LOSSES_SQL[] =
     "SELECT '- ' || what || ': ' || array_to_string((array_agg(name ORDER BY name))[:10], ', ') ||"
     " CASE WHEN count(*) > 10 THEN format(' and %s more', count(*) - 10) ELSE '' END FROM ("
-    " SELECT CASE relkind WHEN 'm' THEN 'These materialized views are computed anew'"
+    " SELECT CASE relkind WHEN 'm' THEN 'These materialized views will be recomputed'"
     "   ELSE 'These unlogged tables will be empty' END, oid::regclass::text FROM pg_class"
     "  WHERE relkind = 'm' OR (relkind = 'r' AND relpersistence = 'u')"
     " UNION ALL SELECT 'These subscriptions will be missing', subname FROM pg_subscription"
@@ -45,19 +45,19 @@ prepare(struct app *app, const struct sql *copy, int64_t bytes)
     sql_refuse(&app->control, SQL(RENAMED_SQL, roles));
     staging_check_room(app, bytes, 0);
     if (app->err.code == HA_OK) {
-        (void)fputs(
-            "- What was committed since then will be missing, also what is committed during this "
-            "load.\n"
-            "- Its sessions end at the swap. Sequences keep counting from where they are.\n",
-            to);
+        (void)fputs("- The restored database will lack everything committed after that time, "
+                    "including commits made during this restore.\n"
+                    "- Connections to the database are closed when the restored copy replaces it. "
+                    "Sequences keep their current values.\n",
+                    to);
     }
     sql_print(copy, to, SQL(LOSSES_SQL));
     sql_print(&app->control,
               to,
-              SQL("SELECT '- These dropped roles are made again, without a login: ' || "
+              SQL("SELECT '- These dropped roles are created again, without login: ' || "
                   "string_agg(key, ', ')" MISSING_ROLES,
                   roles));
-    app_confirm(app, "Set it back, and keep the live database under another name?");
+    app_confirm(app, "Restore the database, and keep the current one under another name?");
     sql_run_each(&app->control,
                  &app->control,
                  SQL("SELECT format('CREATE ROLE %I', key)" MISSING_ROLES, roles));
@@ -133,12 +133,14 @@ restore_from(struct app *app, const json_t *page)
     staging_begin(&staging, app, &copy);
     if (app->err.code == HA_OK) {
         (void)fprintf(
-            c->err, "Loading %lld MB beside the live database\n", (long long)(bytes >> 20));
+            c->err,
+            "Loading %lld MB into a new database, while the live database keeps running\n",
+            (long long)(bytes >> 20));
         load(app, &staging, page, bytes);
     }
     staging_end(&staging);
     sql_close(&copy);
-    (void)snprintf(state, sizeof state, "is set back to %s", c->options.typed_time.spoken);
+    (void)snprintf(state, sizeof state, "was restored to %s", c->options.typed_time.spoken);
     swap_tell(app, state, swap_in(app, staging.name, "before"));
 }
 
@@ -206,13 +208,20 @@ app_undo(struct app *app)
     char text[3 * SQL_NAME_MAX];
 
     if (*kept == '\0' && app->err.code == HA_OK) {
-        (void)err_set(&app->err, HA_EINVAL, "no former database of %s is kept", app->name);
+        (void)err_set(&app->err,
+                      HA_EINVAL,
+                      "there is nothing to undo, because no replaced database of %s was kept",
+                      app->name);
     }
     show_time_of_swap(app, kept);
     (void)snprintf(
-        text, sizeof text, "Put %s back, which lacks all that was committed since?", kept);
+        text,
+        sizeof text,
+        "Switch back to %s? It lacks everything that was committed after it was replaced.",
+        kept);
     app_confirm(app, text);
-    (void)snprintf(text, sizeof text, "is the database again that was kept as %s", kept);
+    (void)snprintf(
+        text, sizeof text, "was switched back to the database that was kept as %s", kept);
     swap_tell(app, text, swap_in(app, kept, "undone"));
     free(kept);
 }
@@ -225,7 +234,7 @@ app_finish(struct app *app)
                  SQL("SELECT string_agg(datname, ', ' ORDER BY datname)" SWAP_KEPT, app->name));
 
     staging_remove(app);
-    (void)snprintf(app->done, sizeof app->done, "Drop %s for good?", kept);
+    (void)snprintf(app->done, sizeof app->done, "Permanently drop %s?", kept);
     if (*kept != '\0') {
         app_confirm(app, app->done);
     }
@@ -236,6 +245,6 @@ app_finish(struct app *app)
     (void)snprintf(app->done,
                    sizeof app->done,
                    "Dropped: %s",
-                   *kept != '\0' ? kept : "nothing, because none was kept");
+                   *kept != '\0' ? kept : "nothing, because no replaced database was kept");
     free(kept);
 }

@@ -26,7 +26,10 @@ begin(struct change *ch, struct context *c, const char *otherwise)
         return status;
     }
     if (c->options.node == NULL && !environment_own_address(own, sizeof own)) {
-        (void)fprintf(c->err, "hactl: no agent runs here; type this on a member%s\n", otherwise);
+        (void)fprintf(c->err,
+                      "hactl: no Hawser agent runs on this machine. Run this command on a member "
+                      "of the cluster%s\n",
+                      otherwise);
         return EXIT_USAGE;
     }
     return change_speak_to(ch, c->options.node != NULL ? c->options.node : own, address)
@@ -103,7 +106,7 @@ open_backups(struct context *c)
     struct change ch;
     char done[2 * sizeof ch.text];
     json_t *page = NULL;
-    enum exit_status status = begin(&ch, c, ", or name one with --node");
+    enum exit_status status = begin(&ch, c, ", or specify a member with --node");
 
     if (status != EXIT_YES) {
         return status;
@@ -130,7 +133,11 @@ open_backups(struct context *c)
 
     if (status == EXIT_YES && !is_in(page, "open")) {
         change_note(
-            &ch, "%s", text[0] != '\0' ? text : "the copy was closed, or its agent has restarted");
+            &ch,
+            "%s",
+            text[0] != '\0'
+                ? text
+                : "the temporary copy was closed, or its agent restarted. Run the command again");
         status = EXIT_REFUSED;
     }
     if (status == EXIT_YES && picture_text(page, "damage")[0] != '\0') {
@@ -142,10 +149,11 @@ open_backups(struct context *c)
     }
     (void)snprintf(done,
                    sizeof done,
-                   "Open, read-only: %s\n"
-                   "On %s, type: hactl backups dump --dbname NAME --table NAME\n"
-                   "or, in its container if it has one: psql -h %s -p 5432 -U %s -d NAME\n"
-                   "Afterwards: hactl backups close",
+                   "A read-only copy is open: %s\n"
+                   "To dump a table, run on %s: hactl backups dump --dbname NAME --table NAME\n"
+                   "To query the copy, run on that machine (inside its container, if it has one): "
+                   "psql -h %s -p 5432 -U %s -d NAME\n"
+                   "When you have finished, run: hactl backups close",
                    text,
                    picture_word(page, "node"),
                    picture_word(page, "socket_dir"),
@@ -159,14 +167,14 @@ open_close(struct context *c)
 {
     struct change ch;
     json_t *page = NULL;
-    enum exit_status status = begin(&ch, c, ", or name one with --node");
+    enum exit_status status = begin(&ch, c, ", or specify a member with --node");
 
     if (status != EXIT_YES) {
         return status;
     }
     status = ask(&ch, json_pack("{s:s}", "action", "close"), &page);
     json_decref(page);
-    return change_report(&ch, status, "Closed, and the copy is removed");
+    return change_report(&ch, status, "The temporary copy was closed and deleted");
 }
 
 enum exit_status
@@ -176,7 +184,7 @@ open_dump(struct context *c)
     json_t *page = NULL;
 
     c->options.is_json = false; /* the standard output has a dump or nothing */
-    enum exit_status status = begin(&ch, c, ": the one where the backups are open");
+    enum exit_status status = begin(&ch, c, ": the one on which you ran hactl backups open");
 
     if (status != EXIT_YES) {
         return status;
@@ -187,10 +195,11 @@ open_dump(struct context *c)
     } else if (is_in(page, "open")) {
         status = dump_write(c, page);
     } else {
-        status = change_fail(&ch,
-                             EXIT_REFUSED,
-                             "no backups are open on %s; first: hactl backups open --time TIME",
-                             picture_word(page, "node"));
+        status =
+            change_fail(&ch,
+                        EXIT_REFUSED,
+                        "no backup copy is open on %s. First run: hactl backups open --time TIME",
+                        picture_word(page, "node"));
     }
     json_decref(page);
     return status;
@@ -235,7 +244,7 @@ open_copy(const struct context *c, json_t **page, bool *was_open, struct err *er
     json_t *before = NULL;
 
     if (begin_here(&ch, &alone, c) != EXIT_YES) {
-        return err_set(err, HA_EINVAL, "the backups cannot be opened here");
+        return err_set(err, HA_EINVAL, "the backups cannot be opened on this machine");
     }
     (void)wait_for_rest(&ch, false, &before);
     const bool is_of_database = strcmp(picture_text(before, "database"), database) == 0;
@@ -255,5 +264,8 @@ open_copy(const struct context *c, json_t **page, bool *was_open, struct err *er
     json_decref(alone.last_seen);
     return is_in(*page, "open")
                ? HA_OK
-               : err_set(err, HA_EINVAL, "%s", *why != '\0' ? why : "the copy was closed");
+               : err_set(err,
+                         HA_EINVAL,
+                         "%s",
+                         *why != '\0' ? why : "the temporary copy of the backup was closed");
 }

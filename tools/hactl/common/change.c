@@ -80,7 +80,8 @@ change_confirm(struct change *ch, const char *fmt, ...)
     /* A job may have a terminal at which nobody sits. */
     if (poll(&input, 1, (int)(ch->until_ms - ch->begun_ms)) != 1 ||
         fgets(line, sizeof line, stdin) == NULL) {
-        (void)fputs("\nhactl: nobody answered; with --force it does not ask\n", c->err);
+        (void)fputs("\nhactl: no confirmation was entered. To skip this question, add --force\n",
+                    c->err);
     }
     change_restart_clock(ch);
     if (line[0] != 'y' && line[0] != 'Y') {
@@ -261,9 +262,10 @@ look(struct change *ch, struct answers *answers, bool is_patient, bool wants_all
         (void)hactl_unreachable(ch->context, answers);
     }
     change_note(ch,
-                best != NULL                   ? "the agents have founded no cluster yet"
+                best != NULL ? "the agents have not created the cluster yet. To see what they are "
+                               "waiting for, run: hactl status"
                 : find_denial(answers) != NULL ? "no agent accepts the request"
-                                               : "no agent answers");
+                                               : "no agent responds");
     answers_free(answers);
     return NULL;
 }
@@ -409,13 +411,14 @@ print_failure(const struct change *ch, enum exit_status status)
                   status == EXIT_REFUSED       ? "refused"
                   : status == EXIT_UNREACHABLE ? "not done"
                   : ch->has_ended              ? "failed"
-                                               : "not yet");
+                                               : "not finished");
     if (c->last_seen == NULL || !is_about_members(c->options.verb)) {
         (void)fprintf(c->err, "%s\n", ch->text);
         return;
     }
     if (status == EXIT_UNREACHABLE && picture_text(c->last_seen, "raft.leader")[0] == 0) {
-        (void)fputs("the agents have no majority (hactl status says what to do); ", c->err);
+        (void)fputs("no majority of the members is reachable (run hactl status for the fix); ",
+                    c->err);
     }
     plain_printf(c->last_seen, c->err, "%s\n", ch->text);
 }
@@ -435,7 +438,8 @@ change_report(struct change *ch, enum exit_status status, const char *done)
     const struct context *c = ch->context;
 
     if (status == EXIT_UNREACHABLE && ch->may_take_effect) {
-        static const char LATER[] = "; the request may still take effect: check with hactl status";
+        static const char LATER[] =
+            "; the request might still take effect, so check with: hactl status";
 
         memcpy(ch->text + strnlen(ch->text, sizeof ch->text - sizeof LATER), LATER, sizeof LATER);
     }
@@ -480,13 +484,16 @@ add_way_back(const struct options *o, const json_t *picture, const char *to, cha
     if (o->is_forced) {
         (void)snprintf(out + len,
                        size - len,
-                       "\nthe number is still %lld: lowering it needs level 3 (hactl level)",
+                       "\n"
+                       "the deployment counter is still %lld, because lowering it needs protocol "
+                       "version 3 or later (see hactl level)",
                        (long long)recorded);
     } else {
         (void)snprintf(out + len,
                        size - len,
-                       "\nif the recorded number, %lld, is wrong, type: hactl declare %s --number "
-                       "%llu --force",
+                       "\n"
+                       "if the recorded deployment counter (%lld) is wrong, reset it with: hactl "
+                       "declare %s --number %llu --force",
                        (long long)recorded,
                        to,
                        (unsigned long long)o->number);
@@ -542,9 +549,9 @@ tell_declaration(struct change *ch, const char *wanted, int64_t generation, char
     if (!is_declared(best, wanted)) {
         (void)snprintf(out,
                        size,
-                       "no change: this declaration was recorded before, or its number is lower "
-                       "than the recorded one; the declared primary is %s (declared by %s); hactl "
-                       "switchover moves it in any case",
+                       "no change: this request was already recorded, or its --number is lower "
+                       "than the recorded one. The declared primary is %s (declared by %s). To "
+                       "move the primary anyway, use hactl switchover",
                        picture_text(best, "declaration.primary"),
                        picture_text(best, "declaration.declared_by"));
     } else {
@@ -740,7 +747,7 @@ change_speak_to(struct change *ch, const char *who, char address[64])
         return false;
     }
     if (m == NULL) {
-        change_note(ch, "%s is not a member%s", who, picture_member_hint(best, who));
+        change_note(ch, "%s is not a member of the cluster%s", who, picture_member_hint(best, who));
         answers_free(&answers);
         return false;
     }

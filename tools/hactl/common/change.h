@@ -12,10 +12,10 @@ struct change {
     int64_t until_ms;
     int64_t
         insists_after;  /* a failover after this reign makes it declare once more; 0 = none does */
-    char text[384];     /* what the last agent said */
+    char text[1024];    /* what the last agent said */
     long http_status;   /* and with which status; 0 = it did not answer */
     enum reason reason; /* why it refused, */
-    char loss[240];     /* and for REASON_NEEDS_FORCE what the force would lose */
+    char loss[512];     /* and for REASON_NEEDS_FORCE what the force would lose */
     bool may_take_effect; /* an agent may have the last request, and has not told its outcome */
     bool is_planned;      /* the primary has served since the command was typed: no consent */
     bool has_ended;       /* after EXIT_NO, nothing goes on by itself */

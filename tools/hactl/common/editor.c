@@ -25,7 +25,10 @@ editor_read_any(const char *path, size_t *len, FILE *err)
     if (file == NULL || ferror(file)) {
         (void)fprintf(err, "hactl: %s: %s\n", path, strerror(errno));
     } else if (*len > FILE_BYTES_MAX) {
-        (void)fprintf(err, "hactl: %s: it is bigger than %zu bytes\n", path, FILE_BYTES_MAX);
+        (void)fprintf(err,
+                      "hactl: %s: the file is larger than the limit of %zu bytes\n",
+                      path,
+                      FILE_BYTES_MAX);
     } else if (envfile_clean(text, *len, &fault) != HA_OK) {
         (void)fprintf(err, "hactl: %s: %s\n", path, fault.text);
     } else {
@@ -49,7 +52,7 @@ editor_read(const char *path, size_t *len, FILE *err)
     char *text = editor_read_any(path, len, err);
 
     if (text != NULL && *len == 0) {
-        (void)fprintf(err, "hactl: %s: it is empty\n", path);
+        (void)fprintf(err, "hactl: %s: the file is empty\n", path);
         free(text);
         return NULL;
     }
@@ -108,12 +111,18 @@ editor_run(const json_t *page,
         is_written = fclose(file) == 0 && is_written;
     }
     if (!is_written) {
-        (void)fprintf(err, "hactl: %s: %s; TMPDIR names another place\n", path, strerror(errno));
+        (void)fprintf(
+            err,
+            "hactl: cannot write the temporary file %s: %s. To use another directory, set TMPDIR\n",
+            path,
+            strerror(errno));
         path[0] = 0;
         return false;
     }
     if (!run_editor(path)) {
-        (void)fputs("hactl: the editor (VISUAL, EDITOR, else vi) failed; nothing was sent\n", err);
+        (void)fputs("hactl: the editor failed, so nothing was changed. To choose an editor other "
+                    "than vi, set VISUAL or EDITOR\n",
+                    err);
         return false;
     }
     return true;

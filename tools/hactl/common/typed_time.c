@@ -55,8 +55,8 @@ refuse(enum typed_side side, struct err *err)
 {
     return err_set(err,
                    HA_EINVAL,
-                   "allowed: 2027-01-31T03:00+01:00, '2027-01-31 03:00 Europe/Madrid', %s; a time "
-                   "without a zone is local",
+                   "not a valid time. Examples: 2027-01-31T03:00+01:00, '2027-01-31 03:00 "
+                   "Europe/Madrid', %s. A time without a time zone is local time",
                    side == TYPED_PAST ? "'yesterday 14:30', '10 minutes ago'"
                                       : "'tomorrow 03:00', 03:00Z, +10min, now");
 }
@@ -297,15 +297,16 @@ place(const struct reading *r, int64_t wall_s, struct typed_time *out, struct er
     if (is_early && is_late && early != late) {
         return err_set(err,
                        HA_EINVAL,
-                       "the clocks show that time twice; allowed: %s, or the later %s",
+                       "that time occurs twice, because the clocks are set back that night. "
+                       "Specify either %s or the later %s",
                        out->exact,
                        other.exact);
     }
-    return is_early || is_late
-               ? HA_OK
-               : err_set(err,
-                         HA_EINVAL,
-                         "the clocks skip that time; allowed: an earlier or a later one");
+    return is_early || is_late ? HA_OK
+                               : err_set(err,
+                                         HA_EINVAL,
+                                         "that time does not exist, because the clocks are set "
+                                         "forward that night. Choose an earlier or a later time");
 }
 
 static int
@@ -360,8 +361,8 @@ read_moment(
         !name_zone(r.zone, zone)) {
         return err_set(err,
                        HA_EINVAL,
-                       "%s is no known time zone; allowed: a time of a 24-hour clock, with UTC, an "
-                       "offset such as +01:00, or a name such as Europe/Madrid",
+                       "%s is not a known time zone. Use a 24-hour time followed by UTC, an offset "
+                       "such as +01:00, or a name such as Europe/Madrid",
                        r.zone);
     }
     enter_zone(zone);

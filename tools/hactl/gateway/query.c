@@ -40,7 +40,7 @@ fail(struct err *err, int code, const char *message)
     json_t *text = json_string(err->text);
     json_t *clean = printable_copy(text);
 
-    (void)err_set(err, code, "%s", clean != NULL ? json_string_value(clean) : "it has failed");
+    (void)err_set(err, code, "%s", clean != NULL ? json_string_value(clean) : "the request failed");
     json_decref(clean);
     json_decref(text);
     return code;
@@ -64,8 +64,8 @@ query_open_ca_file(struct context *c, struct err *err)
     } else {
         (void)err_set(err,
                       HA_EUNREACHABLE,
-                      "the agents are not verified, so no password is sent to a server that they "
-                      "name: set HA_TLS_CA_FILE or HA_OBSERVER_SECRET_FILE");
+                      "hactl cannot verify the agents' certificates, so it does not send a "
+                      "password to the server. Set HA_TLS_CA_FILE or HA_OBSERVER_SECRET_FILE");
     }
     trust_material_free(&all);
     answers_free(&answers);
@@ -249,7 +249,9 @@ query_connect(
 
     *conn = NULL;
     if (!address_normalise(picture_text(member, "address"), address)) {
-        return err_set(err, HA_EUNREACHABLE, "the agents name a server that has no IP address");
+        return err_set(err,
+                       HA_EUNREACHABLE,
+                       "the agents reported a server address that is not a valid IP address");
     }
     const int ca_fd = query_open_ca_file(c, err);
 
@@ -276,7 +278,8 @@ query_ask(PGconn *conn, const char *sql, json_t **result, struct err *err)
         rc = fail(err,
                   HA_EFAILED,
                   PQerrorMessage(conn)[0] != 0 ? PQerrorMessage(conn)
-                                               : "there is no statement, or it is a COPY");
+                                               : "the input contains no SQL statement, or a COPY "
+                                                 "statement, which hactl query does not support");
     }
     PQclear(r);
     return rc;

@@ -47,7 +47,7 @@ wait_for_test(struct change *ch, const char *name, char *done, size_t size)
     enum exit_status status = EXIT_NO;
     size_t len = 0;
 
-    change_note(ch, "the test message has not been sent yet");
+    change_note(ch, "the test notification has not been sent yet");
     do {
         receivers = find_tested(polling_ask_all(&polling, "/hawser/status"), name);
     } while (receivers == NULL && polling_again(&polling));
@@ -82,7 +82,7 @@ verb_notify(struct context *c)
     char done[1024] = "";
 
     if (strcmp(c->options.words[0], "test") != 0) {
-        (void)fputs("hactl: notify: allowed: test\n", c->err);
+        (void)fputs("hactl: usage: hactl notify test\n", c->err);
         return EXIT_USAGE;
     }
     enum exit_status status = change_init(&ch, c);
@@ -152,8 +152,8 @@ verb_mute(struct context *c)
     if (c->options.n_words != 2 ||
         (strcmp(c->options.words[1], "off") != 0 &&
          !config_parse_seconds(c->options.words[1], MUTE_MAX_S, &seconds))) {
-        (void)fputs("hactl: mute: give a code and a time up to a year, such as 30min, 4h or 7d; "
-                    "or a code and off\n",
+        (void)fputs("hactl: mute needs a finding code and a duration of up to one year (such as "
+                    "30min, 4h or 7d), or a code and \"off\". Example: hactl mute member_lost 4h\n",
                     c->err);
         return EXIT_USAGE;
     }
@@ -168,5 +168,8 @@ verb_mute(struct context *c)
     status = change_post(&ch, "/hawser/findings", body);
     json_decref(body);
     return change_report(
-        &ch, status, seconds == 0 ? "no longer muted" : "muted: the status still shows it");
+        &ch,
+        status,
+        seconds == 0 ? "notifications for this finding are no longer muted"
+                     : "notifications for this finding are muted; hactl status still shows it");
 }

@@ -12,7 +12,7 @@
 #include "tools/hactl/verbs.h"
 
 #define LOOK_AGAIN_MS 500
-#define STATE_MAX 160
+#define STATE_MAX 480
 #define OPEN_TRANSACTIONS_SQL                                                                      \
     "SELECT pid::text, datname, xact_start FROM pg_stat_activity WHERE backend_xid IS NOT NULL "   \
     "UNION ALL SELECT gid, database, prepared FROM pg_prepared_xacts"
@@ -37,9 +37,9 @@ describe(const json_t *m, char out[STATE_MAX])
         return false;
     }
     if (!picture_bool(m, "is_fresh")) {
-        (void)snprintf(out, STATE_MAX, "not heard");
+        (void)snprintf(out, STATE_MAX, "unreachable");
     } else if (!is_busy(m) && picture_text(m, "scrub.failure")[0] != 0) {
-        (void)snprintf(out, STATE_MAX, "given up: %s", picture_text(m, "scrub.failure"));
+        (void)snprintf(out, STATE_MAX, "could not finish: %s", picture_text(m, "scrub.failure"));
         return false;
     } else if (progress_text(m, "scrub.", progress)) {
         (void)snprintf(out, STATE_MAX, "%s: %s", state, progress);
@@ -119,8 +119,8 @@ print_notes(FILE *out, const json_t *row)
 
     if (orphan_bytes > 0) {
         (void)fprintf(out,
-                      "%s has %lld MB of files that belong to no table; its log names them. To "
-                      "remove them, type: hactl scrub remove-orphans --wait\n",
+                      "%s has %lld MB of leftover files that belong to no table. Its log lists "
+                      "them. To remove them, run: hactl scrub remove-orphans --wait\n",
                       name,
                       ((orphan_bytes - 1) >> 20) + 1);
     }
@@ -134,8 +134,8 @@ print_notes(FILE *out, const json_t *row)
     }
     if (picture_bool(row, "has_read_cache")) {
         (void)fprintf(out,
-                      "The file system of %s cannot be read past its cache, so a scrub misses "
-                      "damage on the disk under cached pages.\n",
+                      "The file system on %s does not allow reads that bypass its cache, so a "
+                      "scrub can miss disk damage in pages that are cached in memory.\n",
                       name);
     }
 }
@@ -174,9 +174,10 @@ show(const struct context *c,
         table_print(&t, c->out);
     }
     if (lacks_checksums && !c->options.is_json) {
-        (void)fputs("Data checksums are off, so changed bytes inside a page cannot be found. Only "
-                    "broken page headers, empty pages, and short or missing files are.\n",
-                    c->out);
+        (void)fputs(
+            "Data checksums are off, so a scrub cannot detect changed bytes inside a page. It "
+            "detects only broken page headers, empty pages, and short or missing files.\n",
+            c->out);
     }
     for (size_t i = 0; i < json_array_size(rows) && !c->options.is_json; i++) {
         print_notes(c->out, json_array_get(rows, i));
@@ -189,7 +190,8 @@ show(const struct context *c,
 static bool
 is_any_busy(const struct context *c, const struct answers *answers, const struct selection *members)
 {
-    char line[STATE_MAX + 80] = "waiting for the turn";
+    char line[STATE_MAX + 80] =
+        "waiting for the scrub to start (members are checked one at a time)";
     bool is_any = false;
 
     for (size_t i = 0; i < answers->n * members->n; i++) {
@@ -230,7 +232,8 @@ wait_and_show(struct change *ch, const struct selection *members, bool is_remova
     } while (polling_again(&polling));
     polling_end(&polling);
     progress_show(c->err, "");
-    return change_fail(ch, EXIT_NO, "the scrub goes on; hactl scrub shows how far it is");
+    return change_fail(
+        ch, EXIT_NO, "the scrub is still running. To see its progress, run: hactl scrub");
 }
 
 static enum exit_status
@@ -262,7 +265,8 @@ ask_members(struct context *c, const char *path, bool is_start)
                    sizeof done,
                    "%s: %s",
                    members.names,
-                   is_start ? "asked to scrub (see hactl scrub)" : "the scrub is canceled");
+                   is_start ? "scrub requested. To see its progress, run: hactl scrub"
+                            : "the scrub is canceled");
     return change_report(&ch, status, done);
 }
 

@@ -63,11 +63,11 @@ unrest(const struct rolling *r, const json_t *picture, const json_t *m)
 {
     if (!is_primary(picture, m) && !picture_bool(m, "is_streaming") &&
         strcmp(picture_text(m, "state"), "delayed") != 0) {
-        return "neither streams nor accepts writes";
+        return "is neither replicating nor accepting writes";
     }
     if (picture_int(m, "level_highest") >= TELLS_SINCE_LEVEL &&
         (!picture_bool(m, "settings.is_read") || picture_int(m, "settings.version") < r->version)) {
-        return "has not read the newest settings";
+        return "has not loaded the latest settings";
     }
     return NULL;
 }
@@ -92,8 +92,8 @@ judge(struct rolling *r, const json_t *picture)
             picture_int(m, "rule") == RULE_SETTING_REFUSED) {
             change_note(
                 ch,
-                "%.60s: %.160s. No other server is restarted: correct the setting, or "
-                "remove the cause and type hactl restart %.60s",
+                "%.60s: %.400s. The remaining servers were not restarted. Correct the setting, or "
+                "fix the cause and run: hactl restart %.60s",
                 picture_word(m, "name"),
                 picture_text(
                     m, picture_int(m, "rule") == RULE_SETTING_REFUSED ? "why" : "settings.why"),
@@ -102,8 +102,8 @@ judge(struct rolling *r, const json_t *picture)
         }
         if (status == EXIT_YES && unrest(r, picture, m) != NULL) {
             change_note(ch,
-                        "%.60s %s (see hactl status). Run this again when it does; hactl restart "
-                        "NODE does not wait for it",
+                        "%.60s %s (see hactl status). Run this command again when that is fixed. "
+                        "To restart a server without waiting, use hactl restart NODE",
                         picture_word(m, "name"),
                         unrest(r, picture, m));
             status = EXIT_NO;
@@ -203,10 +203,11 @@ restart_spoken_to(struct rolling *r, const char *address)
     while ((status = wait_for_rest(r)) == EXIT_YES &&
            pending_of(picture_member(r->picture, address))[0] != 0) {
         if (!polling_again(&polling)) {
-            (void)snprintf(r->ch.text,
-                           sizeof r->ch.text,
-                           "%.60s has not restarted yet; see hactl status, and run this again",
-                           address);
+            (void)snprintf(
+                r->ch.text,
+                sizeof r->ch.text,
+                "%.60s has not restarted yet. Check hactl status, and then run this command again",
+                address);
             return EXIT_NO;
         }
     }
@@ -237,7 +238,7 @@ restart_in_place(struct rolling *r, const json_t *m)
     (void)snprintf(who, sizeof who, "%s", picture_text(m, "address"));
     (void)snprintf(line,
                    sizeof line,
-                   "%.60s, %s, was restarted for %.100s",
+                   "%.60s, %s, was restarted to apply %.100s",
                    picture_word(m, "name"),
                    was_primary ? "the primary" : "a standby",
                    pending_of(m));
@@ -302,7 +303,7 @@ restart_by_switchover(struct rolling *r, const json_t *primary, const json_t *su
 
     (void)snprintf(line,
                    sizeof line,
-                   "%.60s, the primary, handed over to %.60s and was restarted for %.100s",
+                   "%.60s, the primary, switched over to %.60s and was restarted to apply %.100s",
                    picture_word(primary, "name"),
                    picture_word(successor, "name"),
                    pending_of(primary));
@@ -331,9 +332,10 @@ is_switchover_costly(struct rolling *r, const char *to)
     const bool is_costly = risk[0] != 0 || picture_bool(successor, "may_lack_slots");
 
     if (is_costly) {
-        (void)fprintf(c->options.is_json ? c->err : c->out,
-                      "The primary keeps its role, because a switchover could lose %s\n",
-                      risk[0] != 0 ? risk : "replication slots");
+        (void)fprintf(
+            c->options.is_json ? c->err : c->out,
+            "The primary is restarted without a switchover, because a switchover could lose %s\n",
+            risk[0] != 0 ? risk : "replication slots");
     }
     if (fresh != NULL) {
         answers_free(&answers);
@@ -385,16 +387,16 @@ check_end(struct rolling *r)
         if (is_live_database(m) && pending_of(m)[0] != 0) {
             (void)snprintf(r->ch.text,
                            sizeof r->ch.text,
-                           "%.60s was restarted, and %.100s is still pending: its data need the "
-                           "old value, or it has not replayed the primary's new one; see hactl "
-                           "settings",
+                           "%.60s was restarted, but still has not applied %.100s. Either its data "
+                           "requires the old value, or it has not received the new value from the "
+                           "primary yet. For details, run: hactl settings",
                            picture_word(m, "name"),
                            pending_of(m));
             status = EXIT_NO;
         } else if (!picture_bool(m, "is_fresh") &&
                    strcmp(picture_text(m, "kind"), "database") == 0) {
             (void)fprintf(r->ch.context->err,
-                          "hactl: warning: %s does not answer, and was left out\n",
+                          "hactl: warning: skipped %s, because it does not respond\n",
                           picture_word(m, "name"));
         }
     }
@@ -448,8 +450,11 @@ restart_selected(struct rolling *r, const struct selection *members, const json_
         selection_speak_to(ch, &members->at[i]);
         status = post_restart(ch, conditions);
         if (ch->http_status == 412) {
-            status = node_report(
-                ch, &members->at[i], EXIT_YES, "not restarted: it does not meet the conditions");
+            status =
+                node_report(ch,
+                            &members->at[i],
+                            EXIT_YES,
+                            "not restarted, because it does not match the options that you gave");
         } else {
             status = node_report(ch, &members->at[i], status, "PostgreSQL was restarted");
             n_restarted++;

@@ -40,7 +40,7 @@ schedule_switchover(struct change *ch, const char *from, const char *to)
 
     (void)snprintf(done,
                    sizeof done,
-                   "scheduled: a switchover to %s at %s; hactl flush switchover takes it back",
+                   "scheduled: a switchover to %s at %s. To cancel it, run: hactl flush switchover",
                    candidate,
                    at);
     return change_report(ch, post(ch, body, from), done);
@@ -66,15 +66,16 @@ schedule_restarts(struct change *ch, const struct selection *members, json_t *co
                       members->at[i].address);
         /* clang-format on */
         if (status != EXIT_YES) {
-            (void)fprintf(ch->context->err,
-                          "hactl: the restart of %s is not scheduled%s\n",
-                          members->at[i].name,
-                          i == 0 ? "" : ", but those before it are (hactl status)");
+            (void)fprintf(
+                ch->context->err,
+                "hactl: the restart of %s could not be scheduled%s\n",
+                members->at[i].name,
+                i == 0 ? "" : ", but the restarts before it were scheduled (see hactl status)");
         }
     }
     (void)snprintf(done,
                    sizeof done,
-                   "scheduled: a restart of %s at %s; hactl flush restart takes it back",
+                   "scheduled: a restart of %s at %s. To cancel it, run: hactl flush restart",
                    members->names,
                    at);
     return change_report(ch, status, done);
@@ -135,17 +136,18 @@ flush_all(struct change *ch, const char *action, const json_t *found, bool is_wh
     for (size_t i = 0; i < json_array_size(found) && status == EXIT_YES; i++) {
         const json_t *one = json_array_get(found, i);
 
-        if (!change_confirm(ch, "Flush the %s?", picture_word(one, "text"))) {
+        if (!change_confirm(ch, "Cancel the %s?", picture_word(one, "text"))) {
             return EXIT_NO;
         }
         status = post(ch,
                       json_pack("{s:s, s:b}", "action", action, "flush", true),
                       picture_text(one, "member"));
         if (status == EXIT_YES && !c->options.is_json) {
-            (void)fprintf(c->out, "flushed: %s\n", picture_word(one, "text"));
+            (void)fprintf(c->out, "canceled: %s\n", picture_word(one, "text"));
         }
     }
-    (void)snprintf(done, sizeof done, "no %s is scheduled%s", action, is_whole ? "" : " there");
+    (void)snprintf(
+        done, sizeof done, "no %s is scheduled%s", action, is_whole ? "" : " on those members");
     return change_report(ch, status, done);
 }
 

@@ -146,10 +146,11 @@ attach(struct reader *r, json_t *value, const yaml_char_t *anchor)
 {
     json_t *parent = r->depth == 0 ? NULL : r->open[r->depth - 1];
     const bool opens = json_is_object(value) || json_is_array(value);
-    const char *fault = value == NULL                              ? "it is not UTF-8"
-                        : opens && r->depth == DEPTH_MAX           ? "it is nested too deeply"
-                        : parent == NULL && r->root != NULL        ? "allowed is one document"
-                        : json_is_object(parent) && r->key == NULL ? "a key must be a text"
+    const char *fault = value == NULL                    ? "it is not UTF-8"
+                        : opens && r->depth == DEPTH_MAX ? "it is nested too deeply"
+                        : parent == NULL && r->root != NULL
+                            ? "the file must contain only one YAML document"
+                        : json_is_object(parent) && r->key == NULL ? "a key must be a string"
                                                                    : NULL;
 
     if (fault != NULL) {
@@ -184,7 +185,7 @@ take_scalar(struct reader *r, const yaml_event_t *event)
     }
     if (json_is_object(parent) && r->key == NULL) {
         r->key = strdup(text);
-        return json_object_get(parent, text) != NULL ? "this key stands there already" : NULL;
+        return json_object_get(parent, text) != NULL ? "this key appears twice" : NULL;
     }
     return attach(r,
                   event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE ? plain_value(text)
@@ -199,11 +200,11 @@ take_alias(struct reader *r, const char *anchor)
     const size_t depth = r->depth;
 
     if (value == NULL) {
-        return "no value before this alias has its anchor";
+        return "this alias refers to an anchor that is not defined before it";
     }
     r->aliased_bytes += json_dumpb(value, NULL, 0, JSON_ENCODE_ANY | JSON_COMPACT);
     if (r->aliased_bytes > ALIASED_BYTES_MAX) {
-        return "all aliases together may stand for 64 kB";
+        return "the aliases expand to more than the limit of 64 kB";
     }
     const char *fault = attach(r, json_deep_copy(value), NULL);
 

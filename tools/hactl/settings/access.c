@@ -48,7 +48,7 @@ await_nodes(const struct change *ch, int64_t version)
         render_access_problems(&polling.answers, ch->context->err) == 0 && late == NULL;
 
     if (late != NULL) {
-        (void)fprintf(ch->context->err, "hactl: %s does not have the new lines yet\n", late);
+        (void)fprintf(ch->context->err, "hactl: %s has not applied the new lines yet\n", late);
     }
     polling_end(&polling);
     return is_done ? EXIT_YES : EXIT_NO;
@@ -62,7 +62,7 @@ list(const struct change *ch, const json_t *lines)
     if (c->options.is_json) {
         render_json(lines, c->out);
     } else if (json_array_size(lines) == 0) {
-        (void)fputs("no lines are declared\n", c->out);
+        (void)fputs("no lines have been added\n", c->out);
     }
     for (size_t i = 0; i < json_array_size(lines) && !c->options.is_json; i++) {
         (void)fprintf(c->out, "%3zu  %s\n", i + 1, picture_text(json_array_get(lines, i), "value"));
@@ -141,7 +141,7 @@ load(const struct context *c, size_t n_lines, json_t *changes, json_t *numbers)
     }
     if (len == 0 && n_lines > 0) { /* as from `docker exec` without -i */
         (void)err_add(
-            &faults, "to remove all lines, load a file with one blank line", "it is empty");
+            &faults, "to remove all lines, load a file with one blank line", "the file is empty");
     }
     for (size_t i = n_lines; i > 0; i--) {
         append_change(changes, c->options.verb, (long)i, NULL);
@@ -206,10 +206,11 @@ add(const struct context *c, const json_t *lines, json_t *changes)
     const size_t hidden_by = is_hba(c) ? hba_rule_hidden_by(lines, n_before, line) : 0;
 
     if (hidden_by != 0) {
-        (void)fprintf(c->err,
-                      "hactl: warning: earlier lines match all clients of the new one, so it has "
-                      "no effect; to put it before them: hactl hba insert %zu 'LINE'\n",
-                      hidden_by);
+        (void)fprintf(
+            c->err,
+            "hactl: warning: the new rule has no effect, because earlier rules already match all "
+            "of its clients. To put it before them, run: hactl hba insert %zu 'LINE'\n",
+            hidden_by);
     }
     append_change(changes, c->options.verb, (long)place, line);
 }
@@ -221,9 +222,9 @@ warn_of_default_rule(const struct context *c, const json_t *changes)
 
     if (who != NULL) {
         (void)fprintf(c->err,
-                      "hactl: warning: %s that none of these rules matches, remote ones too, still "
-                      "log in with a password; to refuse them: hactl hba add 'host all all all "
-                      "reject'\n",
+                      "hactl: warning: %s that match none of these rules, including remote ones, "
+                      "can still log in with a password. To reject them, run: hactl hba add 'host "
+                      "all all all reject'\n",
                       who);
     }
 }

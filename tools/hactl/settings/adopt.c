@@ -41,7 +41,8 @@ adopt_warn_of_overrides(struct change *ch)
         for (size_t i = 0; i < json_array_size(rows); i++) {
             if (is_chosen(&ch->context->options, json_array_get(rows, i))) {
                 (void)fprintf(ch->context->err,
-                              "hactl: warning: on %s, ALTER SYSTEM overrides %s: reset it there\n",
+                              "hactl: warning: on %s, a value set with ALTER SYSTEM overrides %s. "
+                              "To use the cluster's value, run ALTER SYSTEM RESET there\n",
                               picture_text(a->json, "address"),
                               picture_text(json_array_get(rows, i), "name"));
             }
@@ -75,8 +76,8 @@ collect(struct change *ch, const json_t *page, json_t *values)
         }
         if (seen != NULL && !json_equal(seen, value)) {
             change_note(ch,
-                        "%.64s has different values on the nodes: adopt each with --on NODE, or "
-                        "ALTER SYSTEM RESET it where it is not wanted",
+                        "%.64s has different values on different members. Adopt each value with "
+                        "--on NODE, or run ALTER SYSTEM RESET where you do not want it",
                         name);
             return false;
         }
@@ -94,13 +95,16 @@ find_values(struct change *ch, const char *scope, json_t *values)
     struct answers answers;
 
     client_ask_all(&ch->context->agents, PAGE, &answers);
-    change_note(ch, "no such agent shows its settings; see hactl status");
+    change_note(
+        ch,
+        "could not get the settings from the selected members. To check them, run: hactl status");
     for (size_t i = 0; i < answers.n && status != EXIT_REFUSED; i++) {
         if (is_in_scope(o, scope, &answers.at[i])) {
             status = collect(ch, answers.at[i].json, values) ? EXIT_YES : EXIT_REFUSED;
         } else if (answers.at[i].status != 200 && o->on == NULL) {
             (void)fprintf(ch->context->err,
-                          "hactl: warning: %s does not answer, and keeps what it has\n",
+                          "hactl: warning: %s does not respond, so its ALTER SYSTEM settings stay "
+                          "as they are\n",
                           answers.at[i].url);
         }
     }
@@ -151,9 +155,9 @@ is_clean(struct change *ch, const json_t *page)
     for (size_t i = 0; i < json_array_size(rows); i++) {
         if (is_chosen(&ch->context->options, json_array_get(rows, i))) {
             change_note(ch,
-                        "%.60s keeps its own %.64s: what is declared for it differs, or the value "
-                        "has a secret, which must be declared with hactl settings set. Then run "
-                        "this again",
+                        "%.60s still has its own value of %.64s. Either the cluster's value for "
+                        "that member is different, or the value contains a secret. Set it with "
+                        "hactl settings set, and then run this command again",
                         picture_word(page, "name"),
                         picture_text(json_array_get(rows, i), "name"));
             return false;

@@ -74,7 +74,7 @@ list(const struct change *ch, const char *section, json_t *entries, int64_t vers
     if (c->options.is_json) {
         render_json(entries, c->out);
     } else if (n == 0) {
-        (void)fprintf(c->out, "no %s is declared\n", section);
+        (void)fprintf(c->out, "Hawser manages no %s\n", section);
     }
     json_decref(primary);
     return status;
@@ -105,7 +105,11 @@ print_verifier(const char *path, FILE *to, struct err *err)
         (void)secret_text_unmark(&text);
     }
     if (rc == HA_OK && strncmp(text.bytes, "SCRAM-SHA-256$", 14) != 0) {
-        rc = err_set(err, HA_EINVAL, "%s: allowed: a SCRAM-SHA-256 verifier, not a password", path);
+        rc = err_set(
+            err,
+            HA_EINVAL,
+            "%s: the file must contain a SCRAM-SHA-256 verifier (a password hash), not a password",
+            path);
     }
     if (rc == HA_OK) {
         (void)fprintf(to, "verifier=%s", text.bytes);
@@ -181,7 +185,8 @@ unset(struct change *ch, const char *section, const json_t *entries)
             return declare(ch, section, NULL);
         }
     }
-    return change_fail(ch, EXIT_REFUSED, "no %s \"%.100s\" is declared", section, name);
+    return change_fail(
+        ch, EXIT_REFUSED, "Hawser does not manage a %s named \"%.100s\"", section, name);
 }
 
 static enum exit_status

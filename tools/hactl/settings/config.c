@@ -128,8 +128,8 @@ read_patronis(const char *path, FILE *err_out)
     for (size_t i = 0; i < HA_COUNT_OF(TIMERS); i++) {
         if (json_object_del(config, TIMERS[i]) == 0) {
             (void)fprintf(err_out,
-                          "hactl: warning: %s: %s is left out: agents derive their intervals from "
-                          "ttl\n",
+                          "hactl: warning: %s: %s is ignored, because Hawser derives its intervals "
+                          "from ttl\n",
                           path,
                           TIMERS[i]);
         }
@@ -139,7 +139,7 @@ read_patronis(const char *path, FILE *err_out)
             strcmp(picture_text(parameters, ALWAYS_ON[i]), "on") == 0) {
             (void)json_object_del(parameters, ALWAYS_ON[i]);
             (void)fprintf(err_out,
-                          "hactl: warning: %s: %s is left out: it is always on\n",
+                          "hactl: warning: %s: %s is ignored, because it is always on\n",
                           path,
                           ALWAYS_ON[i]);
         }
@@ -354,14 +354,17 @@ verb_edit_config(struct context *c)
     status = wanted == NULL ? EXIT_USAGE : change_to(&ch, page, wanted, origin);
     if (status == EXIT_REFUSED && (o->apply_file != NULL || o->replace_file != NULL)) {
         (void)fprintf(c->err,
-                      "hactl: to take what fits and list the rest: hactl settings import %s\n",
+                      "hactl: to import the compatible settings and list the others, run: hactl "
+                      "settings import %s\n",
                       o->apply_file != NULL ? o->apply_file : o->replace_file);
     }
     if (path[0] != 0 && status == EXIT_YES) {
         (void)unlink(path);
     } else if (path[0] != 0) {
-        (void)fprintf(
-            c->err, "hactl: your text is kept; to go on: hactl edit-config --replace %s\n", path);
+        (void)fprintf(c->err,
+                      "hactl: your edits were saved. To try again, correct the file and run: hactl "
+                      "edit-config --replace %s\n",
+                      path);
     }
     json_decref(wanted);
     json_decref(origin);

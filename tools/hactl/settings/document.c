@@ -132,7 +132,7 @@ document_scope(struct change *ch, char out[64])
 
     if (o->role != NULL &&
         (o->on != NULL || (strcmp(o->role, "primary") != 0 && strcmp(o->role, "standby") != 0))) {
-        (void)fputs("hactl: allowed: --role primary, --role standby or --on NODE, one of them\n",
+        (void)fputs("hactl: use only one of --role primary, --role standby and --on NODE\n",
                     ch->context->err);
         return EXIT_USAGE;
     }
@@ -213,12 +213,14 @@ post_until_decided(struct change *ch, const json_t *body, struct answer *a)
         was_accepted |= a->status >= 500;
         may_be_pending |= a->status != 503 && !picture_bool(body, "dry_run");
         if (a->json != NULL || i == 0) {
-            change_note(ch,
-                        "%s: %.200s%s",
-                        a->url,
-                        a->json != NULL ? picture_text(a->json, "text") : a->error,
-                        may_be_pending ? ". It may still take effect: see hactl settings history"
-                                       : "");
+            change_note(
+                ch,
+                "%s: %.600s%s",
+                a->url,
+                a->json != NULL ? picture_text(a->json, "text") : a->error,
+                may_be_pending
+                    ? ". The change might still take effect, so check with: hactl settings history"
+                    : "");
         }
         answer_free(a);
         if ((i + 1) % agents->n != 0) {
@@ -365,11 +367,15 @@ document_report(const struct context *c, const json_t *answer, bool has_diff)
         document_print_diff(diff, "", c->out);
     }
     if (picture_bool(answer, "is_changed")) {
-        (void)fprintf(c->out, "version %s is in force\n", version);
+        (void)fprintf(c->out, "version %s of the settings is now in effect\n", version);
     } else if (json_array_size(diff) > 0) {
-        (void)fprintf(c->out, "this would be accepted; version %s stays in force\n", version);
+        (void)fprintf(c->out,
+                      "this change is valid, but was not applied; version %s of the settings "
+                      "remains in effect\n",
+                      version);
     } else {
-        (void)fprintf(c->out, "nothing to change; version %s stays in force\n", version);
+        (void)fprintf(
+            c->out, "nothing to change; version %s of the settings remains in effect\n", version);
     }
 }
 

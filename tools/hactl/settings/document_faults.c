@@ -11,7 +11,7 @@
 #include "tools/hactl/settings/document_text.h"
 
 #define FAULTS_MAX 50 /* each costs a dry run, which the audit records */
-#define MORE_FAULTS "there are more faults"
+#define MORE_FAULTS "there are more errors, which are not shown"
 
 /* What is judged together. */
 static const char *const GROUPS[] = {"postgres", "hba", "ident", "role", "database", "tag agent"};
@@ -273,10 +273,12 @@ document_faults_of_rules(const json_t *refusal, const json_t *numbers, json_t *f
 
         add(faults,
             0,
-            json_sprintf("%s%s",
-                         picture_text(refusal, "text"),
-                         is_older ? " (this agent's numbers leave out blank lines and comments)"
-                                  : ""));
+            json_sprintf(
+                "%s%s",
+                picture_text(refusal, "text"),
+                is_older
+                    ? " (this agent does not count blank lines and comments in its line numbers)"
+                    : ""));
     }
     for (size_t i = 0; i < json_array_size(wrong); i++) {
         const json_t *fault = json_array_get(wrong, i);
@@ -284,7 +286,7 @@ document_faults_of_rules(const json_t *refusal, const json_t *numbers, json_t *f
 
         add(faults,
             json_integer_value(json_array_get(numbers, (size_t)picture_int(fault, "line") - 1)),
-            json_string(cause[0] != 0 ? cause : "this rule is wrong, too"));
+            json_string(cause[0] != 0 ? cause : "this rule is also invalid"));
     }
     if (picture_int(refusal, "fault_count") > (int64_t)json_array_size(wrong)) {
         add(faults, INT32_MAX, json_string(MORE_FAULTS));

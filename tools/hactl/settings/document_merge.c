@@ -246,5 +246,5 @@ document_merge(const json_t *base,
         json_array_size(undoing) > 0;
 
     json_decref(undoing);
-    return differs ? err_set(err, HA_EEXIST, "the document") : HA_OK;
+    return differs ? err_set(err, HA_EEXIST, "the configuration") : HA_OK;
 }

@@ -49,8 +49,8 @@ is_exported(const char *name)
 }
 
 #define TYPOGRAPHIC                                                                                \
-    "a typographic quote or a no-break space is part of the text; only plain single quotes are "   \
-    "taken off"
+    "typographic quotes and no-break spaces become part of the text; to quote a value, use "       \
+    "plain single quotes"
 
 static const char *
 doubt_of_name(const char *name)
@@ -61,7 +61,7 @@ doubt_of_name(const char *name)
         }
     }
     return name[0] == '\'' || name[0] == '"'
-               ? "the quote is part of the name, because the name does not end with its closing one"
+               ? "the opening quote becomes part of the name, because the name has no closing quote"
                : NULL;
 }
 
@@ -74,7 +74,7 @@ doubt_of_options(const char *at)
             return TYPOGRAPHIC;
         }
         if (!is_in_quotes && (*at == ',' || strncmp(at, "='", 2) == 0)) {
-            return "a comma or single quotes are part of a name; options are written as in "
+            return "commas and single quotes become part of a name; write options like this: "
                    "extension=a extension=b owner=\"c, d\"";
         }
     }
@@ -97,7 +97,7 @@ doubt_of_value(const char *section, const char *name, const char *value)
         n++;
     }
     return value[0] == '"' && (n == len || (n + 1 == len && !names_contain(LISTS, name)))
-               ? "the double quotes are part of the value; only single quotes are taken off"
+               ? "the double quotes become part of the value; to quote a value, use single quotes"
                : NULL;
 }
 
@@ -329,7 +329,7 @@ read_head(struct reader *r, char *line)
     const size_t len = strlen(trim(line));
 
     if (line[len - 1] != ']') {
-        return "the name of a section ends with ']'";
+        return "a section name must end with ']'";
     }
     line[len - 1] = 0;
     line = trim(line + 1);
@@ -372,7 +372,8 @@ read_value(struct reader *r, const char *name, char **value)
     *rest = 0;
     *value = trim(text);
     if (text[0] == '\'' && (n == 0 || text[n] != 0)) {
-        return "a quoted value ends with its closing quote; a quote inside it is written twice";
+        return "a quoted value must end with its closing quote; to include a quote in the value, "
+               "write it twice";
     }
     note_doubt(r, unquote(text, '\'') ? NULL : doubt_of_value(r->section, name, text));
     document_fold_keywords(r->section, text);
@@ -389,16 +390,18 @@ guess_kind(const char *line)
     const bool is_assigned = line[n + strspn(line + n, BLANKS)] == '=';
 
     if (line[n] == ':' || line[0] == '{' || strncmp(line, "---", 3) == 0) {
-        return HEADLESS ". This looks like Patroni's YAML; type: hactl settings import FILE";
+        return HEADLESS
+            ". This looks like a Patroni YAML file. To import it, run: hactl settings import FILE";
     }
     if (!is_assigned && (strncmp(line, "host", 4) == 0 || strncmp(line, "local", 5) == 0)) {
-        return HEADLESS ". This looks like a pg_hba.conf; type: hactl hba load FILE";
+        return HEADLESS ". This looks like a pg_hba.conf. To load it, run: hactl hba load FILE";
     }
     if (is_exported(line) || (is_assigned && strspn(line, CAPITALS "_") == n)) {
-        return HEADLESS ". This looks like a hawser.env; type: deploy/hawser deploy --env FILE";
+        return HEADLESS
+            ". This looks like a hawser.env. To use it, run: deploy/hawser deploy --env FILE";
     }
-    return is_assigned ? HEADLESS ". This looks like a postgresql.conf; type: hactl settings "
-                                  "import FILE, or name it in POSTGRESQL_CONF_FILE"
+    return is_assigned ? HEADLESS ". This looks like a postgresql.conf. To import it, run `hactl "
+                                  "settings import FILE`, or set POSTGRESQL_CONF_FILE to its path"
                        : HEADLESS;
 }
 
@@ -504,8 +507,8 @@ document_parse(const char *text, size_t len, json_t **page, struct err *err)
     if (faults.code == HA_OK && r.section == NULL && json_object_get(r.page, "version") == NULL) {
         (void)err_set(&faults,
                       HA_EINVAL,
-                      "it is empty but for comments; to remove all that is declared, apply a file "
-                      "with only the line [postgres]");
+                      "the file contains only comments. To remove all stored settings, apply a "
+                      "file that has only the line [postgres]");
     }
     (void)json_object_set_new(r.page, "warning", json_string(r.doubts.text));
     free(copy);

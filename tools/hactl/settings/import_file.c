@@ -41,7 +41,7 @@ read_text(void *data, const char *path, char **out, struct err *err)
     size_t len;
 
     if (access(path, F_OK) != 0 && errno == ENOENT) {
-        return err_set(err, HA_ENOTFOUND, "%s is not there", path);
+        return err_set(err, HA_ENOTFOUND, "%s does not exist", path);
     }
     *out = editor_read_any(path, &len, r->err_out);
     return *out != NULL ? HA_OK : err_set(err, HA_EIO, "the included file cannot be read");
@@ -55,16 +55,17 @@ take_line(void *data, const struct conf_files_line *at)
     struct reading *r = data;
 
     if (at->is_absent &&
-        json_object_set_new(r->left_out,
-                            line->value,
-                            json_string("it is included, and is not where hactl runs")) == 0) {
+        json_object_set_new(
+            r->left_out,
+            line->value,
+            json_string("this included file does not exist where hactl is running")) == 0) {
         return;
     }
     if (fault == NULL &&
         json_object_set_new(r->parameters, line->name, json_string(line->value)) != 0) {
         fault = "it is not UTF-8";
     } else if (fault != NULL && names_contain("local host hostssl hostnossl", line->name)) {
-        fault = "this looks like a pg_hba.conf; type: hactl hba load FILE";
+        fault = "this looks like a pg_hba.conf. To load it, run: hactl hba load FILE";
     }
     if (fault != NULL && r->n_faults++ < FAULTS_MAX) {
         (void)fprintf(r->err_out,
@@ -91,7 +92,7 @@ read_conf(const char *path, char *text, json_t *left_out, FILE *err_out)
 static json_t *
 read_yaml(const char *path, const char *text, FILE *err_out)
 {
-    struct err err = {.text = "allowed: a mapping, as hactl show-config prints it"};
+    struct err err = {.text = "expected YAML keys and values, as printed by hactl show-config"};
     json_t *value = NULL;
 
     if (yaml_text_parse(text, strlen(text), &value, &err) != HA_OK ||

@@ -108,8 +108,8 @@ sift(const struct import_rules *im, const char *section, json_t *lines, json_t *
         } else {
             status = change_fail(im->ch,
                                  EXIT_REFUSED,
-                                 "without rule %zu of pg_hba other clients could log in than at "
-                                 "the source; correct or remove it: %.240s",
+                                 "rule %zu of pg_hba cannot be imported, and skipping it would "
+                                 "change who can log in. Correct or remove it: %.600s",
                                  i + 1,
                                  json_string_value(refusal));
         }
@@ -161,8 +161,8 @@ replace(const struct import_rules *im, const char *section, json_t *taken)
     if (n_gone > 0) {
         (void)json_array_append_new(
             im->warnings,
-            json_sprintf("of the rules of pg_%s that were declared, the file lacks %zu, and they "
-                         "are removed; hactl settings revert brings them back",
+            json_sprintf("the import removes existing rules of pg_%s that are not in the file (%zu "
+                         "in total). To get them back, use hactl settings revert",
                          section,
                          n_gone));
     }
@@ -188,12 +188,12 @@ warn_of_gateways(const struct import_rules *im, const json_t *taken)
     }
     warn(im,
          has_address,
-         "some rules name addresses, and a server sees a gateway's address instead of its "
-         "client's. So all clients of a gateway are admitted or refused alike, wherever they are; "
-         "to tell them apart, see PGPOOL_HBA and the firewall");
+         "some rules depend on the client's address, but for connections through a gateway, "
+         "PostgreSQL sees only the gateway's address. These rules therefore treat all clients of a "
+         "gateway the same. To distinguish them, use PGPOOL_HBA or a firewall");
     warn(im,
          has_tls,
-         "some rules depend on TLS, which the poolers demand of their clients only with "
+         "some rules depend on TLS, but the gateways require TLS from their clients only with "
          "HA_GATEWAY_LOGINS=strict");
 }
 
@@ -209,7 +209,11 @@ take_hba(const struct import_rules *im, json_t *lines)
 
         if (safer != NULL) {
             (void)json_array_set_new(lines, i, safer);
-            leave(im, "hba", i, "only its trust: these clients need a password here");
+            leave(
+                im,
+                "hba",
+                i,
+                "the rule is imported without the method trust, so these clients need a password");
         }
     }
     const enum exit_status status = sift(im, "hba", lines, taken);
@@ -217,8 +221,9 @@ take_hba(const struct import_rules *im, json_t *lines)
     warn_of_gateways(im, taken);
     warn(im,
          place == PATRONI_OF_BOOTSTRAP,
-         "Patroni added bootstrap.pg_hba only once, behind initdb's rules for local clients, which "
-         "are not taken; compare hactl hba with the source's pg_hba.conf");
+         "Patroni applied bootstrap.pg_hba only once, after initdb's default rules for local "
+         "clients, which are not imported. Compare the output of hactl hba with the source's "
+         "pg_hba.conf");
     (void)json_array_append_new(taken, document_change("add", "hba", NULL, NULL, LOCAL_END));
     (void)json_array_append_new(
         taken,
@@ -242,16 +247,19 @@ take_hba_if_in_force(const struct import_rules *im)
     json_decref(declared);
     warn(im,
          lines == NULL && n == 0,
-         "the file has no access rules, and by default every role logs in from everywhere with its "
-         "password; to take the source's: hactl hba load pg_hba.conf, and then hactl hba add "
-         "'" HOST_END "'");
+         "the file has no access rules, and by default every role can log in from any address with "
+         "its password. To use the source's rules, run hactl hba load pg_hba.conf, and then hactl "
+         "hba add '" HOST_END "'");
     warn(im,
          is_outranked,
-         "the file's pg_hba is left out: the declared rules are a patroni.yml's own, which outrank "
-         "it in Patroni. To take it all the same, remove the last rule with hactl hba remove");
+         "the file's pg_hba rules were skipped, because the current rules come from a patroni.yml, "
+         "which takes precedence in Patroni. To import them anyway, first remove the last rule "
+         "with hactl hba remove");
     if (is_outranked) {
         (void)json_object_set_new(
-            im->file->left_out, "pg_hba", json_string("a patroni.yml's own rules outrank it"));
+            im->file->left_out,
+            "pg_hba",
+            json_string("the rules imported from a patroni.yml take precedence"));
     }
     return lines == NULL || is_outranked ? EXIT_YES : take_hba(im, lines);
 }

@@ -66,20 +66,21 @@ import_stock_sift(const struct change *ch, const struct patroni_file *file, json
             continue;
         }
         if (keeps_sizes) {
-            json_t *why = is_stock(s, present)
-                              ? json_string("initdb's stock value, which this cluster has anyway")
-                              : json_sprintf("%s is initdb's stock value, and would replace %s; "
-                                             "hactl settings set takes it",
-                                             value,
-                                             present);
+            json_t *why =
+                is_stock(s, present)
+                    ? json_string("this is initdb's default value, which this cluster already has")
+                    : json_sprintf("%s is only initdb's default value, and would replace this "
+                                   "cluster's %s. To use it anyway, set it with hactl settings set",
+                                   value,
+                                   present);
 
             (void)json_object_set_new(file->left_out, s->name, why);
             (void)json_object_del(file->settings, s->name);
         } else if (!is_stock(s, present)) {
             (void)json_array_append_new(
                 warnings,
-                json_sprintf("%s=%s is initdb's stock value, and replaces %s. To undo it: hactl "
-                             "settings unset %s",
+                json_sprintf("%s=%s is only initdb's default value, and replaces this cluster's "
+                             "%s. To undo that, run: hactl settings unset %s",
                              s->name,
                              value,
                              present,

@@ -15,8 +15,8 @@ read_value(const struct envfile *f, struct err *err)
     if (f->is_padded && envfile_is_secret(f->name) && strchr("'\"", f->value[0]) == NULL) {
         return err_set(err,
                        HA_EINVAL,
-                       "the blanks around it may belong to the secret; allowed: the value in "
-                       "single quotes");
+                       "it is unclear whether the surrounding spaces are part of the secret. Put "
+                       "the value in single quotes");
     }
     return envfile_unquote(f->value, envfile_is_verbatim(f->name), err);
 }

@@ -23,33 +23,36 @@ struct key_note {
 /* clang-format off */
 /* The rest of a patroni.yml. */
 static const struct key_note KEYS[] = {
-    {"etcd etcd3 consul zookeeper exhibitor kubernetes raft namespace", "the agents need no DCS"},
+    {"etcd etcd3 consul zookeeper exhibitor kubernetes raft namespace",
+     "Hawser needs no external configuration store (DCS)"},
     {"restapi", "see HA_HTTP_NETWORKS, HA_HTTP_CLIENT_CERT and the secrets of the roles"},
     {"scope name log ctl postgresql.name postgresql.listen postgresql.connect_address "
      "postgresql.data_dir postgresql.bin_dir postgresql.config_dir postgresql.pgpass "
      "postgresql.use_unix_socket*", "names, addresses, paths and the log are set in hawser.env"},
-    {"watchdog", "a fence inside PostgreSQL takes its place"},
-    {"tags", "they are of one member; see hactl tags"},
+    {"watchdog",
+     "Hawser needs no watchdog, because a module in PostgreSQL blocks writes on an old primary"},
+    {"tags", "tags apply to a single member; set them with hactl tags"},
     {"pause", "see hactl pause"},
-    {"bootstrap.*", "used only to found a cluster; see POSTGRES_INITDB_ARGS, hactl roles"},
-    {"postgresql.authentication", "passwords are secrets here; see deploy/hawser secrets"},
+    {"bootstrap.*", "used only to create a cluster; see POSTGRES_INITDB_ARGS and hactl roles"},
+    {"postgresql.authentication", "Hawser stores passwords as secrets; see deploy/hawser secrets"},
     {"postgresql.callbacks postgresql.pre_promote postgresql.before_stop", "see HA_HOOKS"},
     {"postgresql.create_replica_method* postgresql.basebackup* postgresql.wal_* "
      "postgresql.pgbackrest", "see HA_CLONE_FROM and HA_CLONE_RATE"},
-    {NULL, "no counterpart in Hawser"},
+    {NULL, "Hawser has no equivalent setting"},
 };
 
 /* PostgreSQL accepts these, and then fills the disk, does not start, or writes into the archive of
  * the old cluster. */
 static const struct key_note OF_OLD_MACHINES[] = {
     {"archive_mode archive_command archive_library archive_timeout restore_command",
-     "the archive and its programs are the old cluster's; see HA_BACKUP"},
+     "these refer to the old cluster's WAL archive; to configure backups, set HA_BACKUP"},
     {"logging_collector log_destination log_directory log_filename log_file_mode log_rotation_* "
-     "log_truncate_on_rotation", "the agent passes PostgreSQL's log on; see HA_POSTGRES_LOG"},
+     "log_truncate_on_rotation", "Hawser collects PostgreSQL's log itself; see HA_POSTGRES_LOG"},
     {"ssl_ca_file ssl_crl_* ssl_dh_params_file ssl_passphrase_command krb_server_keyfile "
      "dynamic_library_path extension_control_path stats_temp_directory",
-     "a path of the old machines; set it once every member has the file"},
-    {"recovery_min_apply_delay", "it would delay every standby; see the tag delay"},
+     "this is a path on the old machines; set it after you have copied the file to every member"},
+    {"recovery_min_apply_delay",
+     "this would delay every standby; to delay one standby, use the tag delay"},
     {NULL, NULL},
 };
 
@@ -60,19 +63,21 @@ static const struct {
     const char *cost;
 } COSTS[] = {
     {"HA_LEASE_MS", 1, 0, 2000,
-     "writes wait that long after the primary's machine is lost; the default is 2 s"},
+     "writes are interrupted for that long if the primary's machine fails; the default is 2 s"},
     {"HA_MAX_LAG", 1, 16 << 20, 1e30,
-     "a failover waits for you if the standbys lag more; the default is 16MB"},
+     "if the standbys lag by more than this, a failover needs your confirmation;"
+     " the default is 16MB"},
     {"wal_receiver_timeout", 1, 1, 5000,
-     "a standby stays that long on a dead connection; the default is 5 s"},
+     "a standby takes that long to notice a broken connection; the default is 5 s"},
     {"wal_sender_timeout", 1, 1, 10000,
-     "a lost standby counts as connected for that long; the default is 10 s"},
+     "a failed standby still counts as connected for that long; the default is 10 s"},
     {"max_standby_streaming_delay max_standby_archive_delay", 1, 0, 2500,
-     "one query can hold up replay, and all fresh reads on its standby, for that long"},
+     "one query on a standby can delay replication, and all up-to-date reads there, for that long"},
     {"checkpoint_timeout", 1000, 0, 300000,
      "recovery after a crash takes longer; the default is 5min"},
     {"wal_keep_size", 1 << 20, 0, 512 << 20,
-     "each rewind copies that much WAL, which members with slots do not need; the default is 512MB"},
+     "rewinding an old primary copies that much WAL, and Hawser's standbys do not need it"
+     " because they use replication slots; the default is 512MB"},
 };
 
 static const struct {
@@ -110,7 +115,7 @@ patroni_file_cost(const char *name, const char *value)
         }
     }
     return strcmp(name, "HA_REWIND") == 0 && strcmp(value, "off") == 0
-               ? "a primary that has failed copies the whole database before it rejoins"
+               ? "after a failover, the old primary must copy the whole database before it rejoins"
                : NULL;
 }
 
@@ -188,7 +193,10 @@ read_count(const struct patroni_file *f, json_t *config, size_t mode, struct gua
     const double count = text == NULL ? -1 : patroni_file_amount(text, 1);
 
     if (text != NULL && (mode == SYNC_OFF || (count >= 1 && count <= had->count))) {
-        leave(f, COUNT, mode == SYNC_OFF ? "no effect without " MODE : "HA_SYNC_COUNT is no lower");
+        leave(f,
+              COUNT,
+              mode == SYNC_OFF ? "no effect without " MODE
+                               : "HA_SYNC_COUNT is already at least as high");
         (void)json_object_del(config, COUNT);
     } else if (count > had->count) {
         had->count = count;
@@ -210,8 +218,9 @@ read_sync(const struct patroni_file *f, json_t *config, struct guarantee *had)
         leave(f,
               MODE,
               wanted == SYNC_OFF && !json_is_false(mode) ? "allowed: true, false, quorum"
-              : wanted == had->mode                      ? "HA_SYNC says the same"
-                                                         : "HA_SYNC promises more, and stays");
+              : wanted == had->mode
+                  ? "HA_SYNC already has the equivalent value"
+                  : "the current HA_SYNC gives stronger protection, so it is kept");
     }
     if (strict != NULL && (wanted == SYNC_OFF || !json_is_boolean(strict))) {
         leave(f,
@@ -245,7 +254,7 @@ read_standby_names(const struct patroni_file *f, const struct guarantee *had)
         (void)snprintf(number, sizeof number, "%ld", count);
         set_agent(f, "HA_SYNC_COUNT", "HA_SYNC_COUNT", number);
     }
-    leave(f, STANDBYS, "HA_SYNC and HA_SYNC_COUNT take its place");
+    leave(f, STANDBYS, "replaced by HA_SYNC and HA_SYNC_COUNT");
     (void)json_object_del(f->settings, STANDBYS);
 }
 
@@ -341,7 +350,7 @@ read_rules(struct patroni_file *f, json_t *config, const char *section, const ch
     (void)snprintf(name, sizeof name, "%s_file", section);
     if (json_object_get(json_object_get(own, "parameters"), name) != NULL ||
         json_object_get(json_object_get(places[1].object, "parameters"), name) != NULL) {
-        why = "Patroni ignores the list, because a parameter names another file";
+        why = "Patroni ignores this list, because a parameter specifies another file";
     }
     for (size_t i = 0; i < HA_COUNT_OF(places); i++) {
         json_t *list = json_object_get(places[i].object, key);
@@ -354,7 +363,7 @@ read_rules(struct patroni_file *f, json_t *config, const char *section, const ch
         } else if (has_rules) {
             (void)json_object_set(f->lines, section, list);
             f->hba_place = is_hba ? places[i].place : f->hba_place;
-            why = "Patroni ignores the list, because another one outranks it";
+            why = "Patroni ignores this list, because another list takes precedence";
         }
         (void)json_object_del(places[i].object, key);
     }

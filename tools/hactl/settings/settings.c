@@ -85,7 +85,9 @@ show(struct change *ch)
 
     if (c->options.n_words == 2) {
         if (!is_version(c->options.words[1])) {
-            return usage(ch, "a version is a number; hactl settings history lists them");
+            return usage(
+                ch,
+                "the version must be a number. To list the versions, run: hactl settings history");
         }
         (void)snprintf(path, sizeof path, "/hawser/document?version=%.18s", c->options.words[1]);
     }
@@ -121,7 +123,7 @@ print_revision(const json_t *revision, FILE *to)
     document_print_diff(json_object_get(revision, "diff"), "  ", to);
     if (picture_bool(revision, "is_diff_left_out")) {
         (void)fprintf(to,
-                      "    (too much to list; see: hactl settings show %s)\n",
+                      "  (too many changes to list; run: hactl settings show %s)\n",
                       picture_number(revision, "version"));
     }
 }
@@ -140,7 +142,7 @@ history(struct change *ch)
     if (c->options.is_json) {
         render_json(list, c->out);
     } else if (json_array_size(list) == 0) {
-        (void)fputs("nothing has been declared yet\n", c->out);
+        (void)fputs("the cluster's settings have not been changed yet\n", c->out);
     }
     for (size_t i = 0; i < json_array_size(list) && !c->options.is_json; i++) {
         print_revision(json_array_get(list, i), c->out);
@@ -156,7 +158,8 @@ revert(struct change *ch)
     json_t *answer;
 
     if (!is_version(version)) {
-        return usage(ch, "a version is a number; hactl settings history lists them");
+        return usage(
+            ch, "the version must be a number. To list the versions, run: hactl settings history");
     }
     json_t *body = json_pack("{s:I}", "revert", (json_int_t)strtoll(version, NULL, 10));
     const enum exit_status status = document_post(ch, DOCUMENT_ANY_VERSION, body, &answer);

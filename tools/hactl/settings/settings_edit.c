@@ -93,17 +93,17 @@ find_changes(struct change *ch, const json_t *wanted, json_t *changes, int64_t *
                        changes,
                        &err) != HA_OK) {
         change_note(ch,
-                    "somebody else has changed %.128s since version %lld (hactl settings "
-                    "history). To replace all that is in force by your text, remove its first "
-                    "line",
+                    "%.128s was changed after version %lld, on which your file is based (see hactl "
+                    "settings history). To overwrite all current settings with your file, remove "
+                    "its first line",
                     err.text,
                     json_integer_value(named));
         status = change_report(ch, EXIT_REFUSED, "");
     }
     if (status == EXIT_YES && json_integer_value(named) > *version) {
         (void)fprintf(ch->context->err,
-                      "hactl: warning: this cluster never had version %lld, so what the text does "
-                      "not name stays declared\n",
+                      "hactl: warning: your file is based on version %lld, which this cluster "
+                      "never had, so settings that are not in the file are kept\n",
                       json_integer_value(named));
         keep_unnamed(json_object_get(wanted, "entries"), changes);
     }
@@ -128,7 +128,8 @@ is_confirmed(struct change *ch, const json_t *checked)
     }
     (void)fputs("Make these changes? [y/N] ", c->err);
     if (fgets(line, sizeof line, stdin) == NULL) {
-        (void)fputs("\nhactl: nobody answered; with --force it does not ask\n", c->err);
+        (void)fputs("\nhactl: no confirmation was entered. To skip this question, add --force\n",
+                    c->err);
     }
     change_restart_clock(ch);
     return line[0] == 'y' || line[0] == 'Y';
@@ -229,7 +230,10 @@ settings_edit(struct change *ch)
     if (is_settled) {
         (void)unlink(path);
     } else {
-        (void)fprintf(err, "hactl: your text is kept; to go on: hactl settings apply %s\n", path);
+        (void)fprintf(err,
+                      "hactl: your edits were saved. To try again, correct the file and run: hactl "
+                      "settings apply %s\n",
+                      path);
     }
     return status;
 }

@@ -110,8 +110,8 @@ sift_settings(const struct import *im)
     }
     warn(im,
          is_weaker,
-         "commits are less safe than at the source, because this cluster cannot take its "
-         "synchronous replication; add members, and import again");
+         "commits are less protected than on the source, because this cluster cannot use the "
+         "source's synchronous replication settings. Add members, and then import the file again");
     json_decref(faults);
     json_decref(page);
 }
@@ -136,7 +136,7 @@ take_settings(const struct import *im)
         if (cost != NULL) {
             (void)json_array_append_new(
                 im->warnings,
-                json_sprintf("%s%s%s=%s: %s. To undo it: hactl settings unset %s",
+                json_sprintf("%s%s%s=%s: %s. To undo this setting, run: hactl settings unset %s",
                              strcmp(key, name) != 0 ? key : "",
                              strcmp(key, name) != 0 ? " becomes " : "",
                              name,
@@ -163,11 +163,11 @@ fault_of(const struct patroni_file *file)
             is_list = is_list && json_is_string(json_array_get(lines, i));
         }
         if (!is_list) {
-            return "allowed for pg_hba and pg_ident: a list of texts";
+            return "pg_hba and pg_ident must be lists of strings";
         }
     }
-    return n == 0 ? "it has nothing to take; allowed: a patroni.yml, the output of patronictl "
-                    "show-config, or a postgresql.conf"
+    return n == 0 ? "the file has no settings to import. Use a patroni.yml, the output of "
+                    "patronictl show-config, or a postgresql.conf"
            : n > DOCUMENT_ENTRIES_MAX ? DOCUMENT_TOO_BIG
                                       : NULL;
 }
@@ -185,11 +185,12 @@ read_config(struct import *im, json_t *config)
     patroni_file_read(config, json_object_get(picture, "declaration"), &im->file);
     warn(im,
          json_object_get(config, "bootstrap") != NULL,
-         "Patroni read bootstrap.dcs only once; for later changes, import the output of patronictl "
-         "show-config too");
+         "Patroni read bootstrap.dcs only when it created the cluster. To include later changes, "
+         "also import the output of patronictl show-config");
     warn(im,
          im->is_patronis && strcmp(picture_text(picture, "declaration.failover"), "declared") == 0,
-         "Patroni fails over by itself, and this cluster waits for you; see HA_FAILOVER=auto");
+         "Patroni fails over automatically, but this cluster waits for you to choose a new "
+         "primary. For automatic failover, set HA_FAILOVER=auto");
     answers_free(&answers);
     const char *fault = fault_of(&im->file);
 
@@ -208,9 +209,9 @@ print_plan(const struct import *im, const json_t *diff)
     json_t *left_out = printable_copy(im->file.left_out);
     const char *before = "  ";
 
-    (void)fputs(json_array_size(diff) > 0 ? "Taken:\n" : "", to);
+    (void)fputs(json_array_size(diff) > 0 ? "Imported:\n" : "", to);
     document_print_diff(diff, "", to);
-    (void)fputs(json_object_size(left_out) > 0 ? "Left out:\n" : "", to);
+    (void)fputs(json_object_size(left_out) > 0 ? "Not imported:\n" : "", to);
     for (void *at = json_object_iter(left_out); at != NULL;) {
         const json_t *why = json_object_iter_value(at);
 

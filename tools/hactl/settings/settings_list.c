@@ -212,7 +212,9 @@ print_rows(const json_t *rows, size_t n_members, bool is_cut, FILE *to)
         (void)fputc('\n', to);
     }
     if (n_cut > 0) {
-        (void)fputs("For the whole of a value that ends in ...: hactl settings list NAME\n", to);
+        (void)fputs("Values that end in ... are shortened. To see a full value, run: hactl "
+                    "settings list NAME\n",
+                    to);
     }
     json_decref(lines);
 }
@@ -225,7 +227,7 @@ notes_of(const json_t *members, const struct answers *pages, size_t *n_databases
 
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);
-        const char *note = "its agent did not say which settings it has";
+        const char *note = "its agent did not report its settings";
 
         if (strcmp(picture_text(m, "kind"), "database") != 0) {
             continue;
@@ -283,9 +285,10 @@ tell_missing(const struct context *c, const json_t *rows)
             k++;
         }
         if (k == json_array_size(rows)) {
-            (void)fprintf(c->err,
-                          "hactl: %s: there is no such setting, or it has its default\n",
-                          c->options.words[i]);
+            (void)fprintf(
+                c->err,
+                "hactl: %s: either there is no such setting, or it has its default value\n",
+                c->options.words[i]);
         }
     }
 }

@@ -64,8 +64,9 @@ settings_restart_tell(const struct change *ch, const json_t *answer)
         }
     }
     if (n > 0) {
-        (void)fprintf(
-            to, " will change only when PostgreSQL is restarted; type: hactl restart --pending\n");
+        (void)fprintf(to,
+                      " will change only when PostgreSQL is restarted. To restart it, run: hactl "
+                      "restart --pending\n");
     }
     json_decref(names);
 }

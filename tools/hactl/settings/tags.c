@@ -151,13 +151,16 @@ add_change(struct change *ch, const json_t *picture, const char *word, json_t *c
 
     if (strncmp(name, LABEL_PREFIX, strlen(LABEL_PREFIX)) == 0 ||
         (value == NULL && source != NULL && strcmp(source, "label") == 0)) {
-        return refuse(
-            ch,
-            name,
-            "it comes from a label of the node: remove that and deploy, or set another value");
+        return refuse(ch,
+                      name,
+                      "this tag comes from a Docker node label. Remove the label and deploy again, "
+                      "or set the tag to another value");
     }
     if (value == NULL && source != NULL && strcmp(source, "declared") != 0) {
-        return refuse(ch, name, "it follows from another tag or from a variable; see hactl tags");
+        return refuse(ch,
+                      name,
+                      "this tag is derived from another tag or from an environment variable. To "
+                      "see its source, run: hactl tags");
     }
     if (value != NULL && strcmp(name, "upstream") == 0) {
         if (picture_member(picture, value) == NULL) {
