@@ -50,8 +50,10 @@ def up_to_the_floor(site):
     several_statements(site)
     site.make_disks_equal()  # or the primary rightly moves to where room is
     site.table(0)
+    site.sql("INSERT INTO big SELECT generate_series(1, 100000)")  # for an index of 150 MB
     site.expect(FULL, copy_of(TOO_MUCH_MB))
-    site.expect(FULL, "CREATE INDEX ON big (i) INCLUDE (body, body)")
+    site.expect(FULL, f"CREATE INDEX ON big (i) INCLUDE ({', '.join(['i'] * 31)})"
+                " WITH (fillfactor = 10)")
     check(not site.bystander.errors, f"wiki has noticed: {site.bystander.errors}")
     site.fill()
     site.check_unharmed(wiki_may_get=[FULL])
