@@ -38,6 +38,8 @@
 
 #define WAIT_NS 2500000000 /* at most, for connections that were asked to close */
 #define RESET_NS 250000000 /* a gateway may still be resetting the last client's connection */
+#define RECENT_NS 1000000000
+#define UNCOUNTED_PLACES 2 /* for processes that are exiting, or arriving by the Unix socket */
 #define FIRST_NAP_US 500
 #define LAST_NAP_US 16000
 #define ARRIVALS_FOR_EACH_PLACE 2 /* the postmaster starts about as many processes at most */
@@ -72,13 +74,6 @@ struct count {
     int n_closing;
     int first_to_close; /* a place, or -1 */
 };
-
-static bool
-swap_pid(struct login *login, int32_t from, int32_t to)
-{
-    return __atomic_compare_exchange_n(
-        &login->pid, &from, to, false, __ATOMIC_SEQ_CST, __ATOMIC_SEQ_CST);
-}
 
 static int32_t
 pid_of(const struct login *login)
@@ -117,7 +112,7 @@ count_earlier_arrivals(void)
         const int32_t pid = pid_of(l);
 
         if (pid != 0 && kill(pid, 0) != 0) {
-            (void)swap_pid(l, pid, 0);
+            (void)__sync_bool_compare_and_swap(&l->pid, pid, 0);
         } else if (pid != 0 && l->number < own_number) {
             n++;
         }
@@ -136,10 +131,9 @@ count_place(const struct limit *limit, int place, int pid, struct count *count)
         return;
     }
     count->n++;
-    if (is_known && fence_resting_is_closing(place)) {
-        count->n_closing++;
-    } else if (is_known) {
+    if (is_known) { /* in this order, because another login may ask the connection in between */
         count->first_to_close = fence_resting_choose(count->first_to_close, place);
+        count->n_closing += fence_resting_is_closing(place);
     }
 }
 
@@ -196,21 +190,27 @@ await_free_connection(const struct limit *limit, uint64_t start_ns, uint64_t pat
 static struct limit
 limit_of_server(void)
 {
-    return (struct limit){.allowed = Max(1, MaxConnections - fence_places_kept_free())};
+    const int allowed = MaxConnections - fence_places_kept_free() - UNCOUNTED_PLACES;
+
+    return (struct limit){.allowed = Max(1, allowed)};
 }
 
 static void
 arrive(void)
 {
     const struct limit server = limit_of_server();
+    const uint64_t start_ns = fence_now_ns();
+    /* A full server without pools gains nothing by waiting. */
+    const bool has_pools = fence_resting_last_began_ns() + RECENT_NS > start_ns;
 
     for (int i = MaxConnections; i < n_logins && arrival == NULL; i++) {
-        if (pid_of(&logins->of[i]) == 0 && swap_pid(&logins->of[i], 0, MyProcPid)) {
+        if (pid_of(&logins->of[i]) == 0 &&
+            __sync_bool_compare_and_swap(&logins->of[i].pid, 0, MyProcPid)) {
             arrival = &logins->of[i];
             draw_number(arrival);
         }
     }
-    await_free_connection(&server, fence_now_ns(), 0);
+    await_free_connection(&server, start_ns, has_pools ? RESET_NS : 0);
 }
 
 /* PostgreSQL has no hook before it gives a process one of max_connections. But shortly before that,
@@ -289,7 +289,10 @@ await_limits(const Port *port)
     const uint64_t start_ns = fence_now_ns();
     bool is_superuser = false;
     const struct limit role = limit_of_role(port->user_name, &is_superuser);
-    const struct limit database = limit_of_database(port->database_name);
+    /* A standby has no database, and must not wait for a lock on that catalog. */
+    const struct limit database = am_walsender && !am_db_walsender
+                                      ? (struct limit){.allowed = -1}
+                                      : limit_of_database(port->database_name);
     const struct limit server = limit_of_server();
 
     own_number = PG_UINT64_MAX;
@@ -313,7 +316,7 @@ static void
 quota_authentication(Port *port, int status)
 {
     if (arrival != NULL) {
-        (void)swap_pid(arrival, MyProcPid, 0);
+        (void)__sync_bool_compare_and_swap(&arrival->pid, MyProcPid, 0);
     }
     if (prev_authentication != NULL) {
         prev_authentication(port, status);

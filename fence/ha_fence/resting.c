@@ -30,6 +30,7 @@
 #include "fence/pooled_mark.h"
 #include "fence/pooled_state.h"
 
+#define TERMINATE 'X'
 #define PGBOUNCER_NS 1000000000 /* PgBouncer checks its pools three times a second */
 
 /* A higher one is closed first. */
@@ -114,7 +115,9 @@ read_or_rest(void *ssl, void *bytes, int len)
     }
     const int n = next_read(ssl, bytes, len);
 
-    if (n > 0) {
+    if (n > 0 && rest_of(own) != REST_NONE && *(const char *)bytes == TERMINATE) {
+        publish(REST_ASKED); /* logins must wait until this process has exited */
+    } else if (n > 0) {
         end_rest();
     }
     return n;
@@ -199,6 +202,17 @@ fence_resting_ask(int place)
         (void)__atomic_compare_exchange_n(
             &connections[place].rest, &rest, REST_ASKED, false, __ATOMIC_SEQ_CST, __ATOMIC_SEQ_CST);
     }
+}
+
+uint64_t
+fence_resting_last_began_ns(void)
+{
+    uint64_t last_ns = 0;
+
+    for (int i = 0; i < MaxConnections; i++) {
+        last_ns = Max(last_ns, connections[i].since_ns);
+    }
+    return last_ns;
 }
 
 bool

@@ -7,6 +7,7 @@
 #define HA_FENCE_RESTING_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 void fence_init_resting(void);
 
@@ -18,6 +19,9 @@ void fence_resting_begin(int place);
 int fence_resting_choose(int place, int other);
 
 void fence_resting_ask(int place);
+
+/* When any connection has last begun to rest, by fence_now_ns(); 0 = never. */
+uint64_t fence_resting_last_began_ns(void);
 
 /* True while the connection was asked and may still close. The caller must repeat the call until
  * then, because it also wakes that process. */
