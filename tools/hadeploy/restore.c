@@ -30,8 +30,8 @@ has_data(const struct deployment *d)
             continue;
         }
         if (answer == TOO_FULL) {
-            TELL("fault %s has no room for a second copy beside its volume %s. Enlarge its disk, "
-                 "or set one database back: %s",
+            TELL("fault %s does not have enough disk space for a restored copy in addition to its "
+                 "volume %s. Enlarge the disk, or restore only one database with: %s",
                  node_name_of(node),
                  volume_name(),
                  me("app restore NAME --time TIME"));
@@ -41,7 +41,7 @@ has_data(const struct deployment *d)
         is_occupied |= answer == OCCUPIED;
     }
     if (is_occupied && *silent != '\0') {
-        TELL("fault no task has looked into the volume of %s; try again", silent);
+        TELL("fault the volume on %s could not be checked for existing data. Try again", silent);
     }
     end_if_faulty();
     return is_occupied;
@@ -60,8 +60,8 @@ demand_founders(const struct deployment *d)
         }
     }
     if (!names_contain(ready, get("PRIMARY_IP")) || 2 * count(ready) <= count(listed(VOTERS))) {
-        DIE("PRIMARY_IP: a new cluster needs that machine and most others, but only these run: %s; "
-            "nothing was changed",
+        DIE("PRIMARY_IP: a restore needs this machine and a majority of the voting members, but "
+            "only these are up: %s. Nothing was changed",
             ready);
     }
 }
@@ -73,17 +73,18 @@ set_back(const struct deployment *d)
 
     demand_founders(d);
     if (is_set("HAWSER_VOLUME") && *place_of_variable("HAWSER_VOLUME") == '\0') {
-        DIE("HAWSER_VOLUME: a restore beside the data changes it; allowed: in %s, and not in the "
-            "environment",
+        DIE("HAWSER_VOLUME: the restore must change this variable, because it uses a new volume. "
+            "Set it in %s instead of the environment",
             get("env_file"));
     }
     if (*status_cluster(d->status) == '\0' && !is_set("saved_cluster")) {
-        TELL("warn no agent tells the declared settings and access rules, so the new cluster lacks "
-             "them; --from a saved file has them");
+        TELL("warn the current settings and access rules cannot be read from the agents, so the "
+             "restored cluster will not have them. To keep them, use --from with a file that "
+             "`save` wrote");
     }
     STEP("demand_consent",
-         format("the stack %s has data, and a restore founds a new cluster beside them. It stops "
-                "all applications' databases until that serves",
+         format("the stack %s already has data. The restore creates a new cluster in new volumes, "
+                "and all databases are unavailable until it has finished",
                 get("STACK")));
     for (char **name = items("declare pgpool pgbouncer haproxy witness database"); *name != NULL;
          name++) {
@@ -118,8 +119,8 @@ verb_restore(struct deployment *d)
     if (same(label, get("protocol"))) {
         STEP("check_restore", d->images[0].reference, is_chosen ? "yes" : "");
     } else if (needs_volume) {
-        DIE("the stack %s has data, and a restore founds a new cluster, which the image of an "
-            "earlier release cannot check first; allowed: another STACK, or first: %s",
+        DIE("the stack %s already has data, and its image is too old to check the backup before "
+            "the cluster is stopped. Restore with another STACK name, or first run: %s",
             get("STACK"),
             me("update"));
     }
@@ -134,8 +135,8 @@ verb_restore_app(struct deployment *d)
 {
     prepare_variables(d);
     if (container_of(d, "database") == NULL) {
-        DIE("app restore: no database of the stack %s runs on this machine. Type this on one that "
-            "has a database: docker exec -it CONTAINER hactl app restore NAME --time TIME",
+        DIE("app restore: no database of the stack %s runs on this machine. On a database machine, "
+            "run: docker exec -it CONTAINER hactl app restore NAME --time TIME",
             get("STACK"));
     }
     json_t *words =

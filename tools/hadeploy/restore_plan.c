@@ -69,7 +69,8 @@ take_options(const struct deployment *d)
         from[strlen(from) - 1] = '\0';
     }
     if (*from == '\0') {
-        DIE("restore: %s has no HA_BACKUP; allowed: --from REPOSITORY, or --from FILE",
+        DIE("restore: %s does not set HA_BACKUP, so the location of the backups is unknown. Add "
+            "--from REPOSITORY or --from FILE",
             get("env_file"));
     }
     const char *own =
@@ -91,7 +92,8 @@ restore_plan(struct deployment *d)
     } else if (restore_is_under_way(d) && !is_set("HA_RESTORE_FROM")) {
         /* Without these variables the tasks would restart, and found an empty cluster. */
         restore_keep(d);
-        TELL("note the restore from %s has not ended, and goes on", get("HA_RESTORE_FROM"));
+        TELL("note the restore from %s has not finished yet, and continues",
+             get("HA_RESTORE_FROM"));
         d->restores = true;
     }
 }
