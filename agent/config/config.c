@@ -44,7 +44,7 @@ read_scope(struct config *out, struct err *err)
     if (out->scope[strspn(out->scope, SCOPE_CHARACTERS)] != '\0') {
         return err_set(err,
                        HA_EINVAL,
-                       "%s=%s: not a name; allowed: letters, digits and -_.",
+                       "%s=%s: invalid name; allowed: letters, digits and -_.",
                        variable,
                        out->scope);
     }
@@ -59,22 +59,24 @@ check_names(struct config *out, struct err *err)
     const bool is_role = strncmp(out->superuser, "pg_", 3) == 0;
 
     if (strcmp(out->superuser, out->replication_user) == 0) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "REPLICATION_USER=%s: the same as POSTGRES_USER; allowed: another name",
-                       out->replication_user);
+        return err_set(
+            err,
+            HA_EINVAL,
+            "REPLICATION_USER=%s: must differ from POSTGRES_USER; allowed: any other name",
+            out->replication_user);
     }
     if (is_role || strncmp(out->replication_user, "pg_", 3) == 0) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "%s=%s: PostgreSQL keeps names with pg_ for itself; allowed: another name",
-                       is_role ? "POSTGRES_USER" : "REPLICATION_USER",
-                       is_role ? out->superuser : out->replication_user);
+        return err_set(
+            err,
+            HA_EINVAL,
+            "%s=%s: PostgreSQL reserves names that begin with pg_; allowed: any other name",
+            is_role ? "POSTGRES_USER" : "REPLICATION_USER",
+            is_role ? out->superuser : out->replication_user);
     }
     if (strncmp(out->state_dir, out->pgdata, len) == 0 && strchr("/", out->state_dir[len])) {
         return err_set(err,
                        HA_EINVAL,
-                       "PGDATA=%s: HA_STATE_DIR=%s lies in it; allowed: a separate directory",
+                       "PGDATA=%s: HA_STATE_DIR=%s is inside it; allowed: two separate directories",
                        out->pgdata,
                        out->state_dir);
     }
@@ -89,11 +91,12 @@ refuse_waldir(struct config *out, struct err *err)
 
     (void)out;
     if (waldir != NULL) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "POSTGRES_INITDB_WALDIR=%s: not supported, as a copied or rebuilt directory "
-                       "must be whole; allowed: not set (put the volume on the fast disk)",
-                       waldir);
+        return err_set(
+            err,
+            HA_EINVAL,
+            "POSTGRES_INITDB_WALDIR=%s: not supported, because Hawser copies and rebuilds the data "
+            "directory together with its WAL. Unset it, and put the whole volume on the fast disk",
+            waldir);
     }
     return HA_OK;
 }
@@ -148,10 +151,11 @@ check_reads(struct config *out, struct err *err)
 {
     out->core.is_reads_unset = config_env("HA_STANDBY_READS") == NULL;
     if (out->core.has_fresh_reads && out->is_fence_off) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "HA_STANDBY_READS=fresh: with HA_FENCE=off a deposed primary could answer; "
-                       "allowed: any, or HA_FENCE=on");
+        return err_set(
+            err,
+            HA_EINVAL,
+            "HA_STANDBY_READS=fresh needs the fence, because without it a former primary could "
+            "report outdated data as current; allowed: HA_STANDBY_READS=any, or HA_FENCE=on");
     }
     return HA_OK;
 }
@@ -166,17 +170,18 @@ check_short_lease(struct config *out, struct err *err)
     if (core->short_lease_ms >= lease_ms) {
         return err_set(err,
                        HA_EINVAL,
-                       "HA_SHORT_LEASE_MS=%u: allowed: less than HA_LEASE_MS=%u, or 0",
+                       "HA_SHORT_LEASE_MS=%u: too long; allowed: less than HA_LEASE_MS=%u, or 0",
                        core->short_lease_ms,
                        lease_ms);
     }
     if (core->short_lease_ms != 0 && (out->is_fence_off || core->lapse_ms < lease_ms)) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "HA_SHORT_LEASE_MS=%u: each stall would end PostgreSQL; allowed: 0, or "
-                       "HA_FENCE=on and HA_LAPSE_MS=%u or more",
-                       core->short_lease_ms,
-                       lease_ms);
+        return err_set(
+            err,
+            HA_EINVAL,
+            "HA_SHORT_LEASE_MS=%u: with the other settings, every short delay would shut down "
+            "PostgreSQL; allowed: 0, or HA_FENCE=on together with HA_LAPSE_MS=%u or more",
+            core->short_lease_ms,
+            lease_ms);
     }
     return HA_OK;
 }
@@ -185,9 +190,11 @@ static int
 check_pause(struct config *out, struct err *err)
 {
     if (out->core.pause_ms == 0 && out->core.on_busy == ON_BUSY_CALL_OFF) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "HA_PAUSE=call-off: no gateway is asked with HA_PAUSE_MS=0; allowed: go");
+        return err_set(
+            err,
+            HA_EINVAL,
+            "HA_PAUSE=call-off has no effect with HA_PAUSE_MS=0, because Hawser then does not wait "
+            "for transactions; allowed: HA_PAUSE=go, or HA_PAUSE_MS above 0");
     }
     return HA_OK;
 }
@@ -270,8 +277,8 @@ check_common_names(const char *variable, const char *at, struct err *err)
         if (strspn(name, SCOPE_CHARACTERS "@") != len || address_normalise(name, address)) {
             return err_set(err,
                            HA_EINVAL,
-                           "%s: %s is not the name of a client certificate; allowed: 1 to 64 "
-                           "letters, digits and -_.@, but no address",
+                           "%s: %s is not a valid name for a client certificate; allowed: 1 to 64 "
+                           "letters, digits and -_.@, but not an IP address",
                            variable,
                            name);
         }
@@ -331,8 +338,9 @@ read_webhook(struct config *out, struct err *err)
     }
     if (envfile_mark(out->webhook_secret.bytes) > 0) {
         config_warn(out,
-                    "HA_WEBHOOK_SECRET_FILE begins with a byte order mark, which is a part of the "
-                    "key: the receiver needs it too, or save the file without it");
+                    "HA_WEBHOOK_SECRET_FILE begins with an invisible byte order mark, which counts "
+                    "as part of the key. Save the file without it, or include it in the key that "
+                    "your webhook server uses");
     }
     /* A URL often contains a token, so no message quotes it. */
     if (config_text("HA_WEBHOOK_URL", "", out->webhook_url, sizeof out->webhook_url, err) !=
@@ -344,13 +352,14 @@ read_webhook(struct config *out, struct err *err)
     }
     if (out->webhook_url[0] == 0 && out->webhook_secret.len > 0 &&
         config_env("HA_NOTIFY") == NULL && config_notify_file() == NULL) {
-        return err_set(
-            err,
-            HA_EINVAL,
-            "HA_WEBHOOK_SECRET: it has no effect; allowed: together with HA_WEBHOOK_URL");
+        return err_set(err,
+                       HA_EINVAL,
+                       "HA_WEBHOOK_SECRET has no effect without HA_WEBHOOK_URL; allowed: both of "
+                       "them, or neither");
     }
     if (out->webhook_url[0] != 0 && out->webhook_secret.len == 0) {
-        config_warn(out, "requests to HA_WEBHOOK_URL are not signed: there is no webhook secret");
+        config_warn(
+            out, "requests to HA_WEBHOOK_URL are not signed, because HA_WEBHOOK_SECRET is not set");
     }
     return HA_OK;
 }
@@ -464,14 +473,16 @@ check_sync(struct core_config *core, struct err *err)
     if (d->sync_count != 0 && d->sync_count >= n_databases) {
         return err_set(err,
                        HA_EINVAL,
-                       "HA_SYNC_COUNT=%u: there are %u database members; allowed: fewer",
+                       "HA_SYNC_COUNT=%u: too high; allowed: less than the number of database "
+                       "members, which is %u",
                        d->sync_count,
                        n_databases);
     }
     if (d->sync >= SYNC_QUORUM && n_databases < 2) {
         return err_set(err,
                        HA_EINVAL,
-                       "HA_SYNC=%s: there is no standby; allowed: off, on, or more in REPLICAS_IP",
+                       "HA_SYNC=%s needs a standby, but none is listed; allowed: off or on, unless "
+                       "you add a standby to REPLICAS_IP",
                        sync_mode_text(d->sync));
     }
     return HA_OK;
@@ -507,7 +518,8 @@ read_all(struct config *out, struct err *err)
         return rc;
     }
     const char *fault = declaration_fault(&out->core.declaration);
-    return fault == NULL ? HA_OK : err_set(err, HA_EINVAL, "the environment: %s", fault);
+    return fault == NULL ? HA_OK
+                         : err_set(err, HA_EINVAL, "invalid environment variables: %s", fault);
 }
 
 int

@@ -77,7 +77,7 @@ check_sftp(const char *name, const struct sftp_place *place, struct err *err)
                ? HA_OK
                : err_set(err,
                          HA_EINVAL,
-                         "%s: no key to log in with; allowed: with " SFTP_KEY_VARIABLE,
+                         "%s: an SFTP repository needs an SSH key; set " SFTP_KEY_VARIABLE,
                          name);
 }
 
@@ -97,18 +97,19 @@ read_repository(const char *name, char out[CONFIG_PATH_MAX], struct err *err)
                    (at[0] != '/' || (at[1] != '/' && at[1] != '.' && at[1] != '\0'));
     }
     if (!is_valid || (value != NULL && strlen(value) >= CONFIG_PATH_MAX)) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "%s: no repository; allowed: /DIRECTORY, " S3 "BUCKET/PATH or " SFTP_FORM
-                       ", of letters, digits and ._- and without a / at the end",
-                       name);
+        return err_set(
+            err,
+            HA_EINVAL,
+            "%s: invalid repository; allowed: /DIRECTORY, " S3 "BUCKET/PATH or " SFTP_FORM
+            ", with only letters, digits and ._- in the path, and without a / at the end",
+            name);
     }
     (void)snprintf(out, CONFIG_PATH_MAX, "%s", value == NULL ? "" : value);
     if (is_s3 && (!config_env_has("PGBACKREST_REPO1_S3_ENDPOINT") ||
                   !config_env_has("PGBACKREST_REPO1_S3_REGION"))) {
         return err_set(err,
                        HA_EINVAL,
-                       "%s=%s: allowed: with PGBACKREST_REPO1_S3_ENDPOINT and "
+                       "%s=%s: an S3 repository also needs PGBACKREST_REPO1_S3_ENDPOINT and "
                        "PGBACKREST_REPO1_S3_REGION",
                        name,
                        value);
@@ -146,8 +147,8 @@ read_restore(struct config_backup *b, struct err *err)
                    ? HA_OK
                    : err_set(err,
                              HA_EINVAL,
-                             "HA_RESTORE_TO, HA_RESTORE_CLUSTER, HA_RESTORE_TIMELINE: allowed: "
-                             "with HA_RESTORE_FROM");
+                             "HA_RESTORE_TO, HA_RESTORE_CLUSTER and HA_RESTORE_TIMELINE can be set "
+                             "only together with HA_RESTORE_FROM");
     }
     if (!is_target(b->restore_to)) {
         return err_set(err,
@@ -175,24 +176,30 @@ check_places(const struct config *c, struct err *err)
     if (b->repository[0] == '\0') {
         return !b->plan.is_clone_source
                    ? HA_OK
-                   : err_set(err, HA_EINVAL, "HA_CLONE_FROM=backup: allowed: with HA_BACKUP");
+                   : err_set(err,
+                             HA_EINVAL,
+                             "HA_CLONE_FROM=backup needs a backup repository; set HA_BACKUP");
     }
     if (strncmp(b->repository, c->pgdata, len) == 0 && strchr("/", b->repository[len]) != NULL) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "HA_BACKUP=%s: it lies in PGDATA; allowed: another disk",
-                       b->repository);
+        return err_set(
+            err,
+            HA_EINVAL,
+            "HA_BACKUP=%s: the repository is inside PGDATA; allowed: a directory on another disk",
+            b->repository);
     }
     if (b->port == c->port_database || b->port == c->port_peer || b->port == c->port_http) {
-        return err_set(
-            err, HA_EINVAL, "HA_BACKUP_PORT=%u: it is in use; allowed: a separate port", b->port);
+        return err_set(err,
+                       HA_EINVAL,
+                       "HA_BACKUP_PORT=%u: PostgreSQL or the agent uses the same port; allowed: a "
+                       "different port",
+                       b->port);
     }
-    return b->drill_dir[0] == '/'
-               ? HA_OK
-               : err_set(err,
-                         HA_EINVAL,
-                         "HA_BACKUP_DRILL_DIR=%s: not absolute; allowed: a path from /",
-                         b->drill_dir);
+    return b->drill_dir[0] == '/' ? HA_OK
+                                  : err_set(err,
+                                            HA_EINVAL,
+                                            "HA_BACKUP_DRILL_DIR=%s: not an absolute path; "
+                                            "allowed: a path that begins with /",
+                                            b->drill_dir);
 }
 
 static void
@@ -203,7 +210,10 @@ warn_if_set(struct config *out, const char *const options[], size_t n)
     for (size_t i = 0; i < n; i++) {
         (void)snprintf(name, sizeof name, "PGBACKREST_%s", options[i]);
         if (config_env_has(name)) {
-            config_warn(out, "%s has no effect: with HA_BACKUP, Hawser decides that", name);
+            config_warn(
+                out,
+                "%s is ignored, because Hawser sets this option itself when HA_BACKUP is set",
+                name);
         }
     }
 }
@@ -240,8 +250,8 @@ warn_of_ignored_options(struct config *out)
     }
     if (config_env_has("PGBACKREST_REPO1_RETENTION_FULL") && config_env("HA_BACKUP_KEEP") == NULL) {
         config_warn(out,
-                    "PGBACKREST_REPO1_RETENTION_FULL decides which backups expire, but 1 counts as "
-                    "2 without HA_BACKUP_KEEP=1");
+                    "PGBACKREST_REPO1_RETENTION_FULL decides how many backups are kept, but the "
+                    "value 1 is treated as 2 unless you also set HA_BACKUP_KEEP=1");
     }
 }
 
@@ -258,8 +268,8 @@ config_read_backup(struct config *out, struct err *err)
         (b->program[0] == '\0' || out->guardian[0] == '\0' || !config_env_finds("pgbackrest"))) {
         return err_set(err,
                        HA_EINVAL,
-                       "HA_BACKUP, HA_RESTORE_FROM: a program is missing; allowed: with pgbackrest "
-                       "in PATH, and habackup next to haguard");
+                       "HA_BACKUP and HA_RESTORE_FROM need a program that is missing. Install "
+                       "pgbackrest in PATH, and habackup next to haguard");
     }
     if (b->repository[0] != '\0') {
         warn_of_ignored_options(out);

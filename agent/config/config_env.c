@@ -181,8 +181,8 @@ config_read_value(const char *name, struct config *out, struct err *err)
     }
     if (len < strlen(text.bytes)) {
         config_warn(out,
-                    "%s: the blanks around the value are ignored; 0.1.0 kept them, so if they are "
-                    "meant, set %s instead",
+                    "%s: spaces around the value are ignored. Hawser 0.1.0 kept them; if you need "
+                    "them, set %s instead",
                     file,
                     name);
     }
@@ -251,15 +251,16 @@ check_name(const char *name, size_t len, struct err *err)
     if (like == NULL && !is_ours) {
         return HA_OK;
     }
-    return err_set(err,
-                   HA_EINVAL,
-                   "%.*s: no such variable; %s%s%sallowed: those that haagent --help lists%s",
-                   (int)(len < NAME_WITH_FILE_MAX ? len : NAME_WITH_FILE_MAX),
-                   name,
-                   like == NULL ? "" : "is ",
-                   like == NULL ? "" : like,
-                   like == NULL ? "" : " meant? ",
-                   is_ours ? "" : ", or that HA_INITDB_ENV names");
+    return err_set(
+        err,
+        HA_EINVAL,
+        "%.*s: unknown variable; %s%s%sallowed: the variables that haagent --help lists%s",
+        (int)(len < NAME_WITH_FILE_MAX ? len : NAME_WITH_FILE_MAX),
+        name,
+        like == NULL ? "" : "did you mean ",
+        like == NULL ? "" : like,
+        like == NULL ? "" : "? ",
+        is_ours ? "" : ", and those in HA_INITDB_ENV");
 }
 
 int
@@ -278,7 +279,8 @@ config_env_check_names(struct err *err)
         }
         for (char **before = environ; before != at; before++) {
             if (strncmp(*before, *at, len + 1) == 0) {
-                return err_set(err, HA_EINVAL, "%.*s is set twice; allowed: once", (int)len, *at);
+                return err_set(
+                    err, HA_EINVAL, "%.*s is set twice; remove one of the two", (int)len, *at);
             }
         }
     }

@@ -91,17 +91,17 @@ no_programs(const struct config *out, struct err *err)
 
     data_version(out->pgdata, version);
     if (version[0] == 0) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "HA_PG_BIN is not set, and no PostgreSQL was found; allowed: PostgreSQL %d "
-                       "to %d, installed",
-                       PG_MAJOR_MIN,
-                       PG_MAJOR_MAX);
+        return err_set(
+            err,
+            HA_EINVAL,
+            "no PostgreSQL installation was found. Install PostgreSQL %d to %d, or set HA_PG_BIN",
+            PG_MAJOR_MIN,
+            PG_MAJOR_MAX);
     }
     return err_set(err,
                    HA_EINVAL,
-                   "PGDATA=%s: made by PostgreSQL %.12s, whose programs were not found; allowed: "
-                   "data of PostgreSQL %d to %d, with that version installed",
+                   "PGDATA=%s contains data of PostgreSQL %.12s, but that version was not found. "
+                   "Install it; Hawser supports PostgreSQL %d to %d",
                    out->pgdata,
                    version,
                    PG_MAJOR_MIN,
@@ -132,8 +132,8 @@ read_pg_bin(struct config *out, struct err *err)
     if (!has_postgres(out->pg_bin)) {
         return err_set(err,
                        HA_EINVAL,
-                       "HA_PG_BIN=%s: no program `postgres` in it; allowed: a directory with "
-                       "PostgreSQL %d to %d",
+                       "HA_PG_BIN=%s: this directory does not contain the program `postgres`; "
+                       "allowed: a directory with the programs of PostgreSQL %d to %d",
                        out->pg_bin,
                        PG_MAJOR_MIN,
                        PG_MAJOR_MAX);
@@ -241,18 +241,17 @@ read_fence(struct config *out, struct err *err)
     if (out->is_fence_off) {
         out->core.lapse_ms = 0; /* only its end stops a server that has no fence */
         config_warn(out,
-                    "HA_FENCE=off: PostgreSQL does not check the lease itself; a frozen agent "
-                    "can leave two writable primaries");
+                    "HA_FENCE=off is unsafe: PostgreSQL does not check whether it may still act as "
+                    "the primary, so if an agent freezes, two servers can accept writes");
         return HA_OK;
     }
     if (out->fence_library[0] == 0 || out->guardian[0] == 0) {
-        return err_set(
-            err,
-            HA_EINVAL,
-            "HA_FENCE=on: %s was not found; allowed: with %s and haguard in " HAWSER_LIB_DIR
-            ", in HA_LIB_DIR or next to the agent, or HA_FENCE=off",
-            out->fence_library[0] == 0 ? name : "haguard",
-            name);
+        return err_set(err,
+                       HA_EINVAL,
+                       "HA_FENCE=on: %s was not found. Install %s and haguard in " HAWSER_LIB_DIR
+                       ", in HA_LIB_DIR or next to the agent, or set HA_FENCE=off (unsafe)",
+                       out->fence_library[0] == 0 ? name : "haguard",
+                       name);
     }
     return HA_OK;
 }
@@ -298,10 +297,12 @@ read_user(struct config *out, struct err *err)
                        HA_EINVAL,
                        "HA_PG_USER=%s: %s; allowed: an existing user other than root%s",
                        name,
-                       user == NULL        ? "no such user"
-                       : user->pw_uid == 0 ? "PostgreSQL refuses to run as root"
-                                           : "the agent is not root and cannot become it",
-                       value == NULL ? " (the agent runs as root, so postgres is wanted)" : "");
+                       user == NULL ? "no such user"
+                       : user->pw_uid == 0
+                           ? "PostgreSQL refuses to run as root"
+                           : "the agent does not run as root, so it cannot switch to that user",
+                       value == NULL ? " (postgres is the default when the agent runs as root)"
+                                     : "");
     }
     out->uid = user->pw_uid;
     out->gid = user->pw_gid;
@@ -322,10 +323,11 @@ read_scripts(struct config *out, struct err *err)
         return HA_EINVAL;
     }
     if (out->initdb_scripts[0] != 0 && out->initdb_scripts[0] != '/') {
-        return err_set(err,
-                       HA_EINVAL,
-                       "HA_INITDB_SCRIPTS=%s: not absolute; allowed: a path from /",
-                       out->initdb_scripts);
+        return err_set(
+            err,
+            HA_EINVAL,
+            "HA_INITDB_SCRIPTS=%s: not an absolute path; allowed: a path that begins with /",
+            out->initdb_scripts);
     }
     (void)PATH_FORMAT(inside, "%s/.", out->initdb_scripts);
     if (out->initdb_scripts[0] != 0 && access(inside, R_OK | X_OK) != 0) {

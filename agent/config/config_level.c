@@ -58,19 +58,19 @@ config_level_check(uint8_t level,
 {
     struct document_entry entry;
     struct err faults = {0};
-    char why[200];
+    char why[256];
 
     for (size_t at = 0; document_next(candidate, &at, &entry);) {
         const uint8_t needed = level_needed(&entry);
 
         if (needed > level && !document_has(before, &entry)) {
-            (void)snprintf(why,
-                           sizeof why,
-                           "it needs level %u, and the cluster is at level %u, so that the earlier "
-                           "version can still run: finish the update, then type: hactl level "
-                           "release",
-                           needed,
-                           level);
+            (void)snprintf(
+                why,
+                sizeof why,
+                "this needs protocol version %u, but the cluster still uses version %u so that you "
+                "can roll back. Finish the update, then run: hactl level release",
+                needed,
+                level);
             (void)err_add(&faults, why, "%s=%.40s", entry.name, entry.value);
         }
     }

@@ -49,8 +49,8 @@ find_live(const char *name, size_t len, struct err *err)
         if (distance == 0) {
             (void)err_set(err,
                           HA_EINVAL,
-                          "%s cannot change while the agent runs; allowed: to set it in the "
-                          "environment, and deploy",
+                          "%s cannot be changed while the agent runs. Set it as an environment "
+                          "variable, then deploy again",
                           v->name);
             return NULL;
         }
@@ -59,15 +59,15 @@ find_live(const char *name, size_t len, struct err *err)
             like = v->name;
         }
     }
-    (void)err_set(
-        err,
-        HA_EINVAL,
-        "%.*s: no such variable; %s%s%sallowed: those that haagent --help marks as changeable",
-        (int)(len < 64 ? len : 64),
-        name,
-        like == NULL ? "" : "is ",
-        like == NULL ? "" : like,
-        like == NULL ? "" : " meant? ");
+    (void)err_set(err,
+                  HA_EINVAL,
+                  "%.*s: unknown variable; %s%s%sallowed: the variables that haagent --help marks "
+                  "as changeable",
+                  (int)(len < 64 ? len : 64),
+                  name,
+                  like == NULL ? "" : "did you mean ",
+                  like == NULL ? "" : like,
+                  like == NULL ? "" : "? ");
     return NULL;
 }
 
@@ -99,11 +99,13 @@ add_line(struct config_file *file, const struct envfile *line, struct err *err)
         return err_prefix(err, "%s", v->name);
     }
     if (line->value[0] == 0) {
-        return err_set(err, HA_EINVAL, "allowed: NAME=value; to use the default, leave it out");
+        return err_set(err, HA_EINVAL, "the value is empty; to use the default, remove the line");
     }
     if (v->live == LIVE_CLUSTER) {
-        return err_set(
-            err, HA_EINVAL, "%s is the same for all members; allowed: hactl settings set", v->name);
+        return err_set(err,
+                       HA_EINVAL,
+                       "%s must be the same on all members, so set it with: hactl settings set",
+                       v->name);
     }
     if (file_value(file, v->name) != NULL) {
         return err_set(err, HA_EINVAL, "%s is set twice", v->name);
@@ -112,8 +114,10 @@ add_line(struct config_file *file, const struct envfile *line, struct err *err)
         (size_t)snprintf(file->lines + file->len, room, "%s=%s", v->name, line->value);
 
     if (len >= room) {
-        return err_set(
-            err, HA_EINVAL, "allowed: settings of less than %zu bytes", sizeof file->lines);
+        return err_set(err,
+                       HA_EINVAL,
+                       "the file is too long; allowed: less than %zu bytes of settings",
+                       sizeof file->lines);
     }
     file->len += len + 1;
     return HA_OK;
@@ -155,7 +159,8 @@ config_live_read_file(const char *path, struct config_file *out, struct err *err
     const ssize_t len = small_file_read(text, FILE_BYTES_MAX + 1, "%s", path);
 
     if (len < 0 || len == FILE_BYTES_MAX) {
-        const char *why = len < 0 ? strerror(errno) : "allowed: a text of less than 64 kB";
+        const char *why =
+            len < 0 ? strerror(errno) : "the file is too long; allowed: less than 64 kB";
 
         free(text);
         return err_set(err, HA_EINVAL, "HA_SETTINGS_FILE=%s: %s", path, why);
@@ -342,7 +347,7 @@ config_live_begin(struct config *config, struct err *err)
     struct err warnings = {0};
 
     if (labels != NULL && config_tags_judge_labels(labels, &config->core, err) != HA_OK) {
-        return err_prefix(err, "the labels database.* of the nodes");
+        return err_prefix(err, "the node labels database.*");
     }
     if (config_text("HA_SETTINGS_FILE", "", config->settings_path, CONFIG_PATH_MAX, err) != HA_OK) {
         return HA_EINVAL;
@@ -375,17 +380,20 @@ check_entry(const struct document_entry *entry, struct err *err)
     }
     if (v->live == LIVE_TAG) {
         return err_set(
-            err, HA_EINVAL, "%s is a tag of one member; allowed: hactl tags set", v->name);
+            err, HA_EINVAL, "%s is a tag of one member, so set it with: hactl tags set", v->name);
     }
     if (v->live == LIVE_CLUSTER && strcmp(entry->scope, DOCUMENT_SCOPE_ALL) != 0) {
         return err_set(err,
                        HA_EINVAL,
-                       "%s is the same for all members; allowed: without --on and --role",
+                       "%s must be the same on all members, so set it without --on and --role",
                        v->name);
     }
     if (entry->value[0] == 0) {
         return err_set(
-            err, HA_EINVAL, "%s: the value is empty; allowed: hactl settings unset", v->name);
+            err,
+            HA_EINVAL,
+            "%s: the value is empty; to return to the default, use: hactl settings unset",
+            v->name);
     }
     return HA_OK;
 }

@@ -80,19 +80,20 @@ add_member(struct declaration *d,
     if (kind != MEMBER_READER && declaration_count_voters(d) == HA_VOTERS_MAX) {
         return err_set(err,
                        HA_EINVAL,
-                       "%s: too many members with %s; allowed: at most %d in all that vote, and "
-                       "more in READER_IPS",
+                       "%s: cannot add %s, because there would be too many voting members; "
+                       "allowed: at most %d, with further members in READER_IPS",
                        name,
                        address,
                        HA_VOTERS_MAX);
     }
     if (d->n_members == HA_MEMBERS_MAX) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "%s: too many members with %s; allowed: at most %d in all",
-                       name,
-                       address,
-                       HA_MEMBERS_MAX);
+        return err_set(
+            err,
+            HA_EINVAL,
+            "%s: cannot add %s, because there would be too many members; allowed: at most %d",
+            name,
+            address,
+            HA_MEMBERS_MAX);
     }
     struct member_spec *spec = &d->members[d->n_members++];
     (void)snprintf(spec->address, sizeof spec->address, "%s", address);
@@ -184,8 +185,8 @@ read_primary(struct config *out, const char *primary_ip, struct err *err)
     if (primary_ip[0] != 0 && strcmp(primary_ip, d->primary) != 0) {
         return err_set(err,
                        HA_EINVAL,
-                       "POSTGRES_PRIMARY_NODE=%s: that is %s, but PRIMARY_IP=%s; allowed: both "
-                       "naming the same node, or one of them alone",
+                       "POSTGRES_PRIMARY_NODE=%s has the address %s, but PRIMARY_IP=%s; allowed: "
+                       "the same node in both, or only one of the two variables",
                        node,
                        d->primary,
                        primary_ip);
@@ -260,7 +261,9 @@ find_self(struct config *out, config_self_fn ask, struct err *err)
     list_members(d, allowed, sizeof allowed);
     if (scan_interfaces(d, &listed, found, sizeof found) != HA_OK) {
         return err_set(
-            err, HA_EFAILED, "NODE_IP is not set, and the own interfaces cannot be listed");
+            err,
+            HA_EFAILED,
+            "NODE_IP is not set, and this host's network interfaces cannot be listed; set NODE_IP");
     }
     if (listed.n == 1) {
         memcpy(out->core.address, listed.at[0], HA_ADDRESS_MAX);
@@ -271,11 +274,11 @@ find_self(struct config *out, config_self_fn ask, struct err *err)
     }
     return err_set(err,
                    HA_EINVAL,
-                   "NODE_IP is not set, and %s of this host's addresses (%s) %s a member's; "
-                   "allowed: NODE_IP set to the one of %s that is this node",
+                   "cannot detect this node's address: %s of this host's addresses (%s) %s listed "
+                   "as a member. Set NODE_IP to this node's address, one of: %s",
                    listed.n == 0 ? "none" : "more than one",
                    found,
-                   listed.n == 0 ? "is" : "are",
+                   "is",
                    allowed);
 }
 
@@ -334,8 +337,8 @@ config_read_members(struct config *out, config_self_fn ask, struct err *err)
     if (rc == HA_OK && value == NULL && config_env("POSTGRES_PRIMARY_NODE") == NULL) {
         rc = err_set(err,
                      HA_EINVAL,
-                     "PRIMARY_IP is not set; allowed: the IP address of the declared primary, or "
-                     "its host name in POSTGRES_PRIMARY_NODE");
+                     "PRIMARY_IP is not set. Set it to the IP address of the primary, or set "
+                     "POSTGRES_PRIMARY_NODE to its host name");
     }
     if (rc != HA_OK || (rc = read_list("REPLICAS_IP", &replicas, err)) != HA_OK ||
         (rc = read_list("WITNESS_IPS", &witnesses, err)) != HA_OK ||
@@ -400,8 +403,8 @@ config_read_listen(struct config *out, struct err *err)
     if (!address_normalise(value, out->listen) || !is_local(out->listen)) {
         return err_set(err,
                        HA_EINVAL,
-                       "HA_LISTEN=%s: not an address of this host; allowed: an own IP address, "
-                       "0.0.0.0 or ::",
+                       "HA_LISTEN=%s: not an address of this host; allowed: one of this host's IP "
+                       "addresses, 0.0.0.0 or ::",
                        value);
     }
     return HA_OK;

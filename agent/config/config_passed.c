@@ -23,9 +23,9 @@ static const char *
 fault_of(const char *name, size_t len)
 {
     if (len == 0 || strspn(name, LETTERS) < len || (name[0] >= '0' && name[0] <= '9')) {
-        return "not the name of a variable";
+        return "not a valid variable name";
     }
-    return config_env_is_reserved(name, len) ? "a variable of Hawser or of libpq" : NULL;
+    return config_env_is_reserved(name, len) ? "this name is reserved for Hawser or libpq" : NULL;
 }
 
 static int
@@ -44,7 +44,7 @@ read_list(const char *variable, char *out, size_t size, struct err *err)
 
             return err_set(err,
                            HA_EINVAL,
-                           "%s: %.*s: %s; allowed: other names, or their beginnings with a *",
+                           "%s: %.*s: %s; allowed: other variable names, or prefixes that end in *",
                            variable,
                            (int)(shown < 64 ? shown : 64),
                            at,
@@ -85,7 +85,9 @@ read_value(int dir, const char *name, char value[VALUE_MAX])
         len--;
     }
     value[len] = '\0';
-    return len == 0 ? "empty" : strlen(value) != (size_t)len ? "UTF-16, or a NUL byte" : NULL;
+    return len == 0                       ? "empty"
+           : strlen(value) != (size_t)len ? "the file is UTF-16, or contains a NUL byte"
+                                          : NULL;
 }
 
 /* What was encrypted with a byte order mark in its key is lost without that mark. */
@@ -115,16 +117,16 @@ add_file(struct config *config, int dir, const char *name, struct err *err)
 
     if (fault == NULL && unmarked != value && may_encrypt(name)) {
         config_warn(config,
-                    "HA_ENV_DIR: %.64s begins with a byte order mark, which is a part of the key: "
-                    "keep this very file for a restore",
+                    "HA_ENV_DIR: %.64s begins with an invisible byte order mark, which counts as "
+                    "part of the key. Keep an exact copy of this file, because a restore needs it",
                     name);
     }
     if (fault == NULL &&
         (is_a_secret(&config->secrets, value) || is_a_secret(&config->secrets, unmarked))) {
-        fault = "it contains a secret of the cluster";
+        fault = "it contains one of the cluster's own secrets";
     }
     if (fault == NULL && !config_env_add(name, may_encrypt(name) ? value : unmarked)) {
-        fault = "the environment sets that variable as well";
+        fault = "an environment variable with that name is also set";
     }
     key_wipe(value, sizeof value);
     return fault == NULL ? HA_OK

@@ -24,8 +24,8 @@ config_read_secrets(struct config *out, struct err *err)
     if (out->secrets.of[is_database ? SECRET_SUPERUSER : SECRET_CLUSTER].n == 0) {
         return err_set(err,
                        HA_EINVAL,
-                       "POSTGRES_PASSWORD_FILE is not set; allowed: the path of a file with the "
-                       "superuser's password, the same on every member%s",
+                       "POSTGRES_PASSWORD_FILE is not set. Set it to the path of a file with the "
+                       "superuser's password, which must be the same on every member%s",
                        is_database ? "" : " (or HA_CLUSTER_SECRET_FILE, on a witness)");
     }
     secrets_warn(&out->secrets, warn, out);
@@ -44,11 +44,14 @@ print_secret(enum secret_purpose purpose, struct err *err)
     if (rc == HA_OK && secrets.of[purpose].n == 0) {
         rc = err_set(err,
                      HA_EINVAL,
-                     "%s_FILE is not set, nor is anything to derive it from",
+                     "%s_FILE is not set, and there is no other secret to derive it from",
                      secrets_variable(purpose));
     } else if (rc == HA_OK && purpose == SECRET_CLUSTER && !secrets.of[purpose].is_given &&
                secrets.legacy == SECRETS_LEGACY_USE) {
-        rc = err_set(err, HA_EINVAL, "HA_LEGACY_SECRETS=use: this cluster secret is no text");
+        rc = err_set(
+            err,
+            HA_EINVAL,
+            "with HA_LEGACY_SECRETS=use, this cluster secret is not text and cannot be printed");
     } else if (rc == HA_OK &&
                (puts(secrets_used(&secrets, purpose)->bytes) < 0 || fflush(stdout) != 0)) {
         rc = err_set(err, HA_EIO, "cannot write to standard output");

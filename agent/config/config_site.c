@@ -36,8 +36,8 @@ config_read_site(struct config *out, struct err *err)
     if (has_addresses && has_other) {
         return err_set(err,
                        HA_EINVAL,
-                       "STANDBY_OF and HA_OTHER_SITE both name the other site; allowed: one of "
-                       "them, or HA_OTHER_SITE with STANDBY_OF=archive");
+                       "STANDBY_OF and HA_OTHER_SITE both list the other site; allowed: only one "
+                       "of them, or HA_OTHER_SITE with STANDBY_OF=archive");
     }
     if (!has_addresses) { /* left over from an import, they must not weaken a second site */
         out->postgres.source_port = 0;

@@ -25,10 +25,14 @@ static const struct {
     const char *name;
     const char *instead;
 } OF_PATRONI[] = {
-    {"replicatefrom", "it is called upstream here"},
-    {"failover_priority", "it is called priority here"},
-    {"sync_priority", "commits wait for the fastest standbys; nosync leaves one out"},
-    {"nostream", "every standby streams here; see the tags delay and upstream"},
+    {"replicatefrom", "Hawser calls this tag upstream"},
+    {"failover_priority", "Hawser calls this tag priority"},
+    {"sync_priority",
+     "not supported, because commits wait for the fastest standbys; to exclude a standby, use the "
+     "tag nosync"},
+    {"nostream",
+     "not supported, because every standby uses streaming replication; see the tags delay and "
+     "upstream"},
 };
 
 /* ---- one tag ---- */
@@ -55,8 +59,11 @@ take_switch(const struct tag *tag, struct core_config *core, struct err *err)
                                                       : &core->is_noloadbalance;
 
     if (!tag_parse_switch(tag->value, out)) {
-        return err_set(
-            err, HA_EINVAL, "%s=%s: unknown; allowed: true, false, on, off", tag->name, tag->value);
+        return err_set(err,
+                       HA_EINVAL,
+                       "%s=%s: unknown value; allowed: true, false, on, off",
+                       tag->name,
+                       tag->value);
     }
     return HA_OK;
 }
@@ -93,11 +100,12 @@ check_name(const char *name, struct err *err)
 
     if (len == 0 || len > NAME_LEN_MAX ||
         strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_-") != len) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "%.40s: allowed: a name of 1 to %d of a-z, 0-9, _ and -",
-                       name,
-                       NAME_LEN_MAX);
+        return err_set(
+            err,
+            HA_EINVAL,
+            "%.40s: invalid tag name; allowed: 1 to %d characters from a-z, 0-9, _ and -",
+            name,
+            NAME_LEN_MAX);
     }
     for (size_t i = 0; i < HA_COUNT_OF(OF_PATRONI); i++) {
         if (strcmp(name, OF_PATRONI[i].name) == 0) {
@@ -110,7 +118,8 @@ check_name(const char *name, struct err *err)
         if (distance != 0 && distance <= (strlen(KNOWN[i]) < 8 ? 1U : 2U)) {
             return err_set(err,
                            HA_EINVAL,
-                           "%s: is %s meant? A free tag needs a name less like it",
+                           "%s: did you mean %s? A custom tag needs a name that differs more from "
+                           "the built-in tags",
                            name,
                            KNOWN[i]);
         }
@@ -136,7 +145,8 @@ check_entry(const struct document_entry *entry, const struct declaration *d, str
     struct core_config core = {0};
 
     if (!declaration_lists(d, entry->scope)) {
-        return err_set(err, HA_EINVAL, "not a member; a tag belongs to one member");
+        return err_set(
+            err, HA_EINVAL, "this address is not a member, and each tag must belong to one member");
     }
     if (check_name(tag.name, err) != HA_OK) {
         return HA_EINVAL;
@@ -146,8 +156,10 @@ check_entry(const struct document_entry *entry, const struct declaration *d, str
             err, HA_EINVAL, "%s: allowed: a value of 1 to %d bytes", tag.name, VALUE_LEN_MAX);
     }
     if (is_known(tag.name) && !declaration_may_lead(d, entry->scope)) {
-        return err_set(
-            err, HA_EINVAL, "%s: a witness has no database; allowed: free tags", tag.name);
+        return err_set(err,
+                       HA_EINVAL,
+                       "%s: this tag does not apply to a witness or a reader; allowed: custom tags",
+                       tag.name);
     }
     if (take(&tag, &core, err) != HA_OK) {
         return HA_EINVAL;
@@ -272,8 +284,8 @@ check_chain(const struct document *doc, const char *address, struct err *err)
         if (strcmp(hop.upstream, address) == 0) {
             return err_set(err,
                            HA_EINVAL,
-                           "upstream: the chain of upstreams leads back to this member; allowed: "
-                           "one that ends at a member without the tag");
+                           "upstream: these tags form a loop that leads back to this member; the "
+                           "chain must end at a member without the tag upstream");
         }
         memcpy(next, hop.upstream, sizeof next);
         hop = (struct core_config){0};
@@ -281,8 +293,8 @@ check_chain(const struct document *doc, const char *address, struct err *err)
         if (hop.delay_ms != 0) {
             return err_set(err,
                            HA_EINVAL,
-                           "upstream: %s is delayed, and streams nothing for that long after a "
-                           "restart; allowed: a member without a delay",
+                           "upstream: %s is a delayed standby, which sends no WAL for the length "
+                           "of its delay after a restart; choose a member without a delay",
                            next);
         }
     }
@@ -296,7 +308,7 @@ check_member(const struct document *doc, const char *address, uint32_t slot_ttl_
     struct core_config tags = {0};
 
     if (take_all(doc, address, &tags) > TAGS_MAX) {
-        return err_set(err, HA_EINVAL, "too many tags; allowed: %d", TAGS_MAX);
+        return err_set(err, HA_EINVAL, "too many tags; allowed: at most %d", TAGS_MAX);
     }
     const size_t n_implied = tags.delay_ms != 0 ? 3 : tags.upstream[0] != 0 ? 2 : 0;
 
@@ -306,7 +318,7 @@ check_member(const struct document *doc, const char *address, uint32_t slot_ttl_
         if (value != NULL && !tag_is_on(value)) {
             return err_set(err,
                            HA_EINVAL,
-                           "%s=%s: a member with the tag %s is always %s",
+                           "%s=%s: a member with the tag %s always has the tag %s turned on",
                            IMPLIED[i],
                            value,
                            tags.delay_ms != 0 ? "delay" : "upstream",
@@ -314,13 +326,14 @@ check_member(const struct document *doc, const char *address, uint32_t slot_ttl_
         }
     }
     if (tags.delay_ms != 0 && tags.is_clonefrom) {
-        return err_set(err, HA_EINVAL, "clonefrom: a delayed member is never copied");
+        return err_set(
+            err, HA_EINVAL, "clonefrom: a delayed standby cannot be the source of a copy");
     }
     if (fit_delay_outlasts_slot(tags.delay_ms, slot_ttl_ms)) {
         return err_set(err,
                        HA_EINVAL,
-                       "delay: after a restart it would lose its slot; allowed: less than "
-                       "HA_SLOT_TTL, which is %u s",
+                       "delay: too long, because the member would lose its replication slot after "
+                       "a restart; allowed: less than HA_SLOT_TTL, which is %u s",
                        slot_ttl_ms / 1000);
     }
     return check_chain(doc, address, err);
@@ -346,8 +359,8 @@ check_whole(const struct document *doc,
         return err_set(
             err,
             HA_EINVAL,
-            "with HA_SYNC=quorum or strict, commits could wait indefinitely; allowed: at "
-            "least two database members without the tags nosync, delay and upstream");
+            "with HA_SYNC=quorum or strict, these tags could block commits indefinitely. At least "
+            "two database members must have none of the tags nosync, delay and upstream");
     }
     return HA_OK;
 }
@@ -386,7 +399,7 @@ config_tags_judge_labels(const char *labels, const struct core_config *core, str
         if (document_unset(&doc, &entry)) {
             return err_set(err,
                            HA_EINVAL,
-                           "tags of %s: %s: two labels set it",
+                           "tags of %s: %s is set by two labels",
                            label.address,
                            tag_of(&entry).name);
         }

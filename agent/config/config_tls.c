@@ -20,11 +20,8 @@ check_files(struct err *err)
 
     for (size_t i = 0; i < HA_COUNT_OF(NEEDS); i++) {
         if (config_env(NEEDS[i][0]) != NULL && config_env(NEEDS[i][1]) == NULL) {
-            return err_set(err,
-                           HA_EINVAL,
-                           "%s is set, but %s is not; allowed: both",
-                           NEEDS[i][0],
-                           NEEDS[i][1]);
+            return err_set(
+                err, HA_EINVAL, "%s is set, so %s must be set too", NEEDS[i][0], NEEDS[i][1]);
         }
     }
     return HA_OK;
@@ -79,9 +76,9 @@ config_read_tls(struct config *out, struct err *err)
     if (out->core.kind == MEMBER_DATABASE && t->key_file[0] != '\0' &&
         t->postgres_key_file[0] == '\0') {
         config_warn(out,
-                    "HA_TLS_KEY_FILE is PostgreSQL's key as well, so an SQL superuser can read it "
-                    "and pass as this agent's HTTP port; set HA_TLS_POSTGRES_CERT_FILE and "
-                    "HA_TLS_POSTGRES_KEY_FILE");
+                    "PostgreSQL also uses HA_TLS_KEY_FILE, so an SQL superuser can read that key "
+                    "and impersonate this agent's HTTP API. Give PostgreSQL its own key with "
+                    "HA_TLS_POSTGRES_CERT_FILE and HA_TLS_POSTGRES_KEY_FILE");
     }
     return HA_OK;
 }

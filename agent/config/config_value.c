@@ -30,8 +30,8 @@ config_parse_address(const char *name, const char *value, char out[HA_ADDRESS_MA
     if (!address_normalise(value, out) || !is_host(out)) {
         return err_set(err,
                        HA_EINVAL,
-                       "%s=%s: not the IP address of a host; allowed: one like 10.0.0.11 or "
-                       "fd00::11, no names, no ports",
+                       "%s=%s: not the IP address of a host; allowed: an address such as 10.0.0.11 "
+                       "or fd00::11, without a host name or port",
                        name,
                        value);
     }
@@ -67,8 +67,11 @@ config_parse_addresses(const char *name,
         }
         for (size_t i = 0; i < *n; i++) {
             if (strcmp(out[i], address) == 0) {
-                return err_set(
-                    err, HA_EINVAL, "%s: %s is listed twice; allowed: once each", name, address);
+                return err_set(err,
+                               HA_EINVAL,
+                               "%s: %s is listed twice; allowed: each address once",
+                               name,
+                               address);
             }
         }
         if (*n == HA_MEMBERS_MAX) {
@@ -121,11 +124,12 @@ config_parse_networks(const char *name, const char *value, char *out, size_t siz
 
         memcpy(shown, word, sizeof shown);
         if (!normalise_network(word, network, sizeof network)) {
-            return err_set(err,
-                           HA_EINVAL,
-                           "%s: %s is not a network; allowed: ones like 10.0.0.0/8 or fd00::/8",
-                           name,
-                           shown);
+            return err_set(
+                err,
+                HA_EINVAL,
+                "%s: %s is not a network; allowed: networks such as 10.0.0.0/8 or fd00::/8",
+                name,
+                shown);
         }
         if (used + strlen(network) + 2 > size) {
             return err_set(

@@ -26,7 +26,7 @@ parse_whole(
 static int
 out_of_bounds(const char *name, const char *value, const char *allowed, struct err *err)
 {
-    return err_set(err, HA_EINVAL, "%s=%s: out of bounds; allowed: %s", name, value, allowed);
+    return err_set(err, HA_EINVAL, "%s=%s: out of range; allowed: %s", name, value, allowed);
 }
 
 int
@@ -81,7 +81,7 @@ config_parse_choice(
         }
         at += len + strspn(at + len, ", ");
     }
-    return err_set(err, HA_EINVAL, "%s=%s: unknown; allowed: %s", name, value, choices);
+    return err_set(err, HA_EINVAL, "%s=%s: unknown value; allowed: %s", name, value, choices);
 }
 
 int
@@ -189,7 +189,7 @@ variable_read(const struct config_variable *v,
                    ? HA_OK
                    : err_set(err,
                              HA_EINVAL,
-                             "%s=%s: not absolute; allowed: a path from /",
+                             "%s=%s: not an absolute path; allowed: a path that begins with /",
                              v->name,
                              value);
     }
@@ -224,7 +224,8 @@ config_parse_cluster_id(const char *name, const char *value, uint64_t *out, stru
     }
     return err_set(err,
                    HA_EINVAL,
-                   "%s=%.40s: allowed: the 16 digits of `Cluster ID` in hactl status --verbose",
+                   "%s=%.40s: invalid cluster ID; allowed: the 16 digits after `Cluster ID` in "
+                   "hactl status --verbose",
                    name,
                    value);
 }

@@ -47,8 +47,23 @@
 #include "store/disk/reserve_file.h"
 #include "store/state/voters.h"
 
-#define LOCK_WAIT_MS 60000 /* a task before this one may need its grace period to stop */
-#define ORPHANS_MS 2000    /* the guardian needs 100 ms, and its processes some time to end */
+#define DESCRIPTION_COLUMNS 94 /* after an indentation of 6 */
+#define LOCK_WAIT_MS 60000     /* a task before this one may need its grace period to stop */
+#define ORPHANS_MS 2000        /* the guardian needs 100 ms, and its processes some time to end */
+
+/* Prints a variable's description, indented and wrapped at spaces. */
+static void
+print_description(FILE *to, const char *text)
+{
+    while (*text != '\0') {
+        const char *space =
+            strlen(text) > DESCRIPTION_COLUMNS ? memrchr(text, ' ', DESCRIPTION_COLUMNS + 1) : NULL;
+        const size_t len = space != NULL ? (size_t)(space - text) : strlen(text);
+
+        fprintf(to, "      %.*s\n", (int)len, text);
+        text += len + (space != NULL);
+    }
+}
 
 static void
 usage(FILE *to)
@@ -72,11 +87,10 @@ usage(FILE *to)
         if (v[i].is_other) {
             continue;
         }
+        fprintf(to, "  %s%s\n", v[i].name, v[i].is_secret ? ", or _FILE" : "");
+        print_description(to, v[i].help);
         fprintf(to,
-                "  %s%s\n      %s\n      (%s%sdefault: %s%s)\n",
-                v[i].name,
-                v[i].is_secret ? ", or _FILE" : "",
-                v[i].help,
+                "      (%s%sdefault: %s%s)\n",
                 has_range ? v[i].range : "",
                 has_range ? "; " : "",
                 v[i].fallback,

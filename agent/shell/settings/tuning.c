@@ -19,7 +19,8 @@ tuning_judge(struct agent *agent,
     struct err err = {0};
 
     if (deployed.n_members == 0) {
-        (void)reason_set(&err, HA_EBUSY, REASON_NO_CLUSTER, "this agent belongs to no cluster yet");
+        (void)reason_set(
+            &err, HA_EBUSY, REASON_NO_CLUSTER, "this agent does not belong to a cluster yet");
     } else if (config_live_judge(
                    &agent->config, &deployed, is_suspended, before, candidate, &err) == HA_OK &&
                room_check_change(agent, before, candidate, &err) == HA_OK) {
