@@ -117,7 +117,13 @@ open_backups(struct context *c)
         (void)json_object_set_new(body, "idle_seconds", json_integer((o->idle_ms + 999) / 1000));
     }
     if (!c->options.is_json) {
-        (void)fprintf(c->err, "Reading the backups up to %s\n", c->options.typed_time.spoken);
+        const struct typed_time *moment = &c->options.typed_time;
+
+        (void)fprintf(c->err,
+                      "Reading the backups up to %s%s%s\n",
+                      moment->spoken,
+                      moment->distance[0] == '\0' ? "" : ", ",
+                      moment->distance);
     }
     status = ask(&ch, body, &page);
     const char *text = picture_text(page, "text");
@@ -126,6 +132,13 @@ open_backups(struct context *c)
         change_note(
             &ch, "%s", text[0] != '\0' ? text : "the copy was closed, or its agent has restarted");
         status = EXIT_REFUSED;
+    }
+    if (status == EXIT_YES && picture_text(page, "damage")[0] != '\0') {
+        (void)fprintf(c->err,
+                      "hactl: warning: the backup has damaged pages: %s. Queries and dumps that "
+                      "read these pages fail, but all other data are readable. To read the damaged "
+                      "pages anyway, run this in psql first: SET ignore_checksum_failure = on\n",
+                      picture_text(page, "damage"));
     }
     (void)snprintf(done,
                    sizeof done,
