@@ -95,7 +95,7 @@ static int
 begin_job(struct postgres *pg, struct err *err)
 {
     if (pg->postmaster.child != NULL || pg->data.is_running) {
-        return err_set(err, HA_EREFUSED, "the server runs");
+        return err_set(err, HA_EREFUSED, "PostgreSQL is still running");
     }
     pg_outlook_forget_server(pg);
     pg_job_start(pg, PG_JOB_DATA, pg->op.from, pg->op.kinds[pg->op.type].job, on_job_done);
@@ -551,7 +551,12 @@ postgres_release_ballast(struct postgres *pg)
 {
     const bool is_gone = pg_probe_host_release(pg->config.pgdata, 0);
 
-    pg_log(pg, LOG_LEVEL_INFO, "ballast", "%s", is_gone ? "removed" : "there was none");
+    pg_log(pg,
+           LOG_LEVEL_INFO,
+           "ballast",
+           "%s",
+           is_gone ? "removed the ballast file to free disk space"
+                   : "there was no ballast file to remove");
 }
 
 void

@@ -79,29 +79,31 @@ ha_fence_status(PG_FUNCTION_ARGS)
 static void
 define_settings(void)
 {
-    DefineCustomStringVariable("ha_fence.lease_file",
-                               "The lease page without which a primary acknowledges nothing.",
-                               NULL,
-                               &fence_lease_file,
-                               "",
-                               PGC_POSTMASTER,
-                               GUC_NOT_IN_SAMPLE,
-                               NULL,
-                               NULL,
-                               NULL);
-    DefineCustomStringVariable("ha_fence.pulse_file",
-                               "The page in which the server tells its agent how it fares.",
-                               NULL,
-                               &fence_pulse_file,
-                               "",
-                               PGC_POSTMASTER,
-                               GUC_NOT_IN_SAMPLE,
-                               NULL,
-                               NULL,
-                               NULL);
+    DefineCustomStringVariable(
+        "ha_fence.lease_file",
+        "The file with the lease, without which a primary confirms nothing to its clients.",
+        NULL,
+        &fence_lease_file,
+        "",
+        PGC_POSTMASTER,
+        GUC_NOT_IN_SAMPLE,
+        NULL,
+        NULL,
+        NULL);
+    DefineCustomStringVariable(
+        "ha_fence.pulse_file",
+        "The file in which the server reports its state to the Hawser agent.",
+        NULL,
+        &fence_pulse_file,
+        "",
+        PGC_POSTMASTER,
+        GUC_NOT_IN_SAMPLE,
+        NULL,
+        NULL,
+        NULL);
     DefineCustomBoolVariable("ha_fence.reads",
                              "Lets a primary without a lease answer read-only queries.",
-                             "They may be stale. Off is the safe setting.",
+                             "The results may be out of date. Off is the safe setting.",
                              &fence_reads,
                              false,
                              PGC_POSTMASTER,
@@ -110,7 +112,7 @@ define_settings(void)
                              NULL,
                              NULL);
     DefineCustomStringVariable("ha_fence.status",
-                               "What the fence says now.",
+                               "Shows the current state of the fence and the lease.",
                                NULL,
                                &status_setting,
                                "",

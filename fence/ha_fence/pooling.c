@@ -278,7 +278,7 @@ fence_init_pooling(void)
     };
 
     DefineCustomEnumVariable(POOLING_SETTING,
-                             "How PgBouncer lends this connection to its clients.",
+                             "How PgBouncer shares this connection among its clients.",
                              NULL,
                              &asked_pooling,
                              POOLING_OFF,

@@ -28,8 +28,9 @@
 #define CHECKPOINT_FAST CHECKPOINT_IMMEDIATE
 #endif
 #define HINT                                                                                       \
-    "DROP and TRUNCATE free space at once. After DELETE in batches, VACUUM makes room within "     \
-    "that table, and VACUUM FULL frees it. \"hactl status\" says what else fills the disk."
+    "DROP and TRUNCATE free disk space immediately. After you DELETE in small batches, VACUUM "    \
+    "makes the space reusable in that table, and VACUUM FULL returns it to the disk. \"hactl "     \
+    "status\" shows what else uses the disk."
 
 static struct growth {
     volatile bool is_short;
@@ -229,15 +230,15 @@ static char *
 message_of(const struct room_verdict *verdict)
 {
     const struct lease_layout *page = fence_page();
-    const char *disk = is_in_tablespace       ? "a tablespace"
+    const char *disk = is_in_tablespace       ? "the disk of a tablespace"
                        : RecoveryInProgress() ? "this standby"
                                               : "the primary";
 
     if (verdict->disk != ROOM_OWN_DISK && page != NULL) {
         disk = psprintf("the standby %.*s", LEASE_NAME_MAX, page->rooms[verdict->disk].name);
     }
-    return psprintf("no space left for this statement on the disk of %s, where %d MB must stay "
-                    "free (HA_STATEMENT_RESERVE)",
+    return psprintf("not enough disk space for this statement on %s, where %d MB must stay free "
+                    "(HA_STATEMENT_RESERVE)",
                     disk,
                     (int)(verdict->line >> 20));
 }
@@ -272,7 +273,7 @@ fence_room_require_inodes(void)
         errno = ENOSPC;
         ereport(ERROR,
                 (errcode(ERRCODE_DISK_FULL),
-                 errmsg("no inodes left for this statement on the disk of the primary "
+                 errmsg("not enough free inodes for this statement on the primary's disk "
                         "(HA_STATEMENT_RESERVE)"),
                  errhint("Drop tables, or remove other files from that disk.")));
     }
@@ -312,7 +313,7 @@ fence_init_room(bool sees_files)
     has_file_watch = sees_files;
     DefineCustomIntVariable("ha_fence.statement_reserve",
                             "The free disk space that large statements must leave.",
-                            "0 is none, and -1 goes by the size of the disk.",
+                            "0 turns the reserve off, and -1 chooses it from the size of the disk.",
                             &fence_reserve_setting,
                             0,
                             RESERVE_AUTO,

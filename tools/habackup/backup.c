@@ -40,7 +40,7 @@ explain(const struct task *task, enum cause cause, const char *more, struct err 
 
     return err_set(said,
                    detail.code,
-                   "the repository %s %s%s",
+                   "the backup repository %s %s%s",
                    number > 1 ? further : task->repository,
                    cause_text(cause),
                    cause == CAUSE_UNKNOWN ? detail.text : more);
@@ -92,7 +92,7 @@ report_damage(const struct catalog_backup *b, struct err *err)
     }
     (void)err_set(err,
                   HA_ECORRUPT,
-                  "%s has pages with wrong checksums%s%s",
+                  "backup %s contains corrupted pages (wrong checksums)%s%s",
                   b->label,
                   pages[0] == '\0' ? "" : ": ",
                   pages);
@@ -115,7 +115,8 @@ read_newest(const struct task *task, struct err *err)
     const struct catalog_backup *newest = catalog_choose(&catalog, CATALOG_LATEST);
 
     if (newest == NULL) {
-        (void)err_set(err, HA_ENOTFOUND, "no backup leads to the present timeline");
+        (void)err_set(
+            err, HA_ENOTFOUND, "no backup can be restored to the cluster's current timeline");
         return NULL;
     }
     if (newest->has_bad_pages) {
@@ -264,8 +265,8 @@ fail(const struct task *task, struct err *said)
     if (cause == CAUSE_HUNG_UP && !driver_is_at_least(RECONNECTS_SINCE)) {
         return explain(task,
                        cause,
-                       ", probably at its idle limit. Set ClientAliveInterval 0 on that server, or "
-                       "use pgBackRest 2.59 or later",
+                       ", probably because of its idle timeout. Set ClientAliveInterval 0 on that "
+                       "server, or use pgBackRest 2.59 or later",
                        said);
     }
     return cause == CAUSE_UNKNOWN ? said->code : explain(task, cause, "", said);
@@ -346,23 +347,25 @@ back_up_into_one(const struct task *task, struct err *said)
         return BACKUP_SUSPECT;
     }
     if (walk.has_hole) {
-        (void)err_set(said,
-                      HA_OK,
-                      "%s is good, but %s it the archive lacks %s",
-                      b.label,
-                      walk.end_lsn < b.stop_lsn ? "before" : "after",
-                      walk.missing);
+        (void)err_set(
+            said,
+            HA_OK,
+            "backup %s is intact, but %s that backup the WAL archive is missing the file %s",
+            b.label,
+            walk.end_lsn < b.stop_lsn ? "before" : "after",
+            walk.missing);
         return BACKUP_SUSPECT;
     }
     timestamp_format(from_s, from);
-    return err_set(said,
-                   HA_OK,
-                   "%s (%s), %llu MB of data, %llu MB stored; the backups reach back to %s",
-                   b.label,
-                   b.type,
-                   (unsigned long long)(b.data_bytes >> 20),
-                   (unsigned long long)(b.stored_bytes >> 20),
-                   from);
+    return err_set(
+        said,
+        HA_OK,
+        "%s (%s), %llu MB of data, %llu MB stored; the earliest time that you can restore is %s",
+        b.label,
+        b.type,
+        (unsigned long long)(b.data_bytes >> 20),
+        (unsigned long long)(b.stored_bytes >> 20),
+        from);
 }
 
 int
@@ -402,20 +405,20 @@ backup_verify(const struct task *task, struct err *said)
         catalog_name_before(&catalog, walk.end_lsn, name);
         TRY(driver_archived_at(&catalog, name, &until_s, said));
         tell_range("until_s", until_s != 0 ? until_s : b->start_s);
-        return err_set(said, HA_ENOTFOUND, "the archive lacks %s", walk.missing);
+        return err_set(said, HA_ENOTFOUND, "the WAL archive is missing the file %s", walk.missing);
     }
     tell_range("from_s", b->stop_s + 1);
     tell_range("until_s", 0);
     TRY(driver_verify(said));
     timestamp_format(b->stop_s + 1, since);
-    return err_set(
-        said,
-        HA_OK,
-        "all checksums match; no hole in %llu segments from timeline %u to %u, since %s%s%s",
-        (unsigned long long)walk.n_segments,
-        (unsigned)b->timeline,
-        (unsigned)catalog.history[0].timeline,
-        since,
-        name[0] == '\0' ? "" : "; before that the archive lacks ",
-        name);
+    return err_set(said,
+                   HA_OK,
+                   "all checksums match, and no WAL is missing (%llu segments, timelines %u to %u) "
+                   "since %s%s%s",
+                   (unsigned long long)walk.n_segments,
+                   (unsigned)b->timeline,
+                   (unsigned)catalog.history[0].timeline,
+                   since,
+                   name[0] == '\0' ? "" : "; before that time, the archive is missing ",
+                   name);
 }

@@ -126,15 +126,19 @@ judge(const struct plan *p, const struct range *range, struct err *err)
         return plan_refuse_hole(p, err);
     }
     if (is_time && !reaches_beyond(range, p->target.before_s, p->target_us)) {
-        return p->walk.has_hole
-                   ? err_set(err, HA_ENOTFOUND, "the archive lacks %s", p->walk.missing)
-                   : err_set(err,
-                             HA_ENOTFOUND,
-                             "the archive has no commit after that time; try latest");
+        return p->walk.has_hole ? err_set(err,
+                                          HA_ENOTFOUND,
+                                          "the WAL archive is missing the file %s",
+                                          p->walk.missing)
+                                : err_set(err,
+                                          HA_ENOTFOUND,
+                                          "the WAL archive has no commit after that time; to "
+                                          "restore everything, use the target \"latest\"");
     }
     TRY(driver_find_damage(&p->catalog, p->backup, NULL, &damage, err));
     damage_write_warning(&damage, warning);
-    return err_set(err, HA_OK, "backup %s%s leads to the target", p->backup->label, warning);
+    return err_set(
+        err, HA_OK, "the target can be restored from backup %s%s", p->backup->label, warning);
 }
 
 int
@@ -163,14 +167,17 @@ check_target(const struct task *task, struct err *said)
     rc = rc == HA_OK ? judge(&p, &range, &verdict) : rc;
     if (descent.has_outlived && task->chosen[0] == '\0') {
         (void)puts(descent.cluster);
-        (void)err_set(&verdict, HA_OK, "there is a newer cluster, so choose one with --cluster");
+        (void)err_set(&verdict,
+                      HA_OK,
+                      "the repository also has backups of a newer cluster, so choose a cluster "
+                      "with --cluster");
         rc = CHECK_PASSES_OVER;
     }
     timestamp_format(range.from_s, from);
     timestamp_format(range.until_s > range.from_s ? range.until_s - 1 : range.from_s, until);
     (void)err_set(said,
                   verdict.code,
-                  "%s; the backups of cluster %s reach from %s to %s",
+                  "%s; the backups of cluster %s cover the time from %s to %s",
                   verdict.text,
                   p.catalog.cluster,
                   from,

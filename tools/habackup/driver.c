@@ -364,7 +364,7 @@ driver_verify(struct err *err)
             }
         }
         *to = '\0';
-        rc = err_set(err, HA_ECORRUPT, "files are damaged or missing:%s", report);
+        rc = err_set(err, HA_ECORRUPT, "backup files are damaged or missing:%s", report);
     }
     free(report);
     return rc;
@@ -529,7 +529,9 @@ remove_recovery_settings(const char *data, struct err *err)
 
     free(line);
     (void)fclose(file);
-    return is_cut ? HA_OK : err_set(err, HA_EIO, "%s keeps pgBackRest's recovery settings", path);
+    return is_cut
+               ? HA_OK
+               : err_set(err, HA_EIO, "cannot remove pgBackRest's recovery settings from %s", path);
 }
 
 int

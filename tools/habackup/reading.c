@@ -72,7 +72,10 @@ reading_serve(struct recovery *r, unsigned idle_s, struct err *said)
     announce(r, said->text);
     if (idle_s != 0 && wait_until_idle(r, (int64_t)idle_s * 1000)) {
         return recovery_stop(r, said) == HA_OK
-                   ? err_set(said, HA_OK, "closed after %u s without a session", idle_s)
+                   ? err_set(said,
+                             HA_OK,
+                             "it was closed automatically after %u s without a connection",
+                             idle_s)
                    : said->code;
     }
     return process_finish(&r->server, NULL, said) == HA_OK

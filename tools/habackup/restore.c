@@ -54,12 +54,15 @@ refuse_too_late(const struct plan *p, struct err *err)
     const unsigned followed = p->catalog.history[0].timeline;
 
     if (followed == p->catalog.newest_timeline) {
-        return err_set(err, HA_EFAILED, "the archive ends before the target; try latest");
+        return err_set(err,
+                       HA_EFAILED,
+                       "the WAL archive ends before the target; to restore everything, use the "
+                       "target \"latest\"");
     }
     return err_set(err,
                    HA_EFAILED,
-                   "timeline %u ends before the target; allowed: latest with "
-                   "HA_RESTORE_TIMELINE=%u, or this target with HA_RESTORE_TIMELINE=%u",
+                   "timeline %u ends before the target. Use the target \"latest\" with "
+                   "HA_RESTORE_TIMELINE=%u, or keep this target and set HA_RESTORE_TIMELINE=%u",
                    followed,
                    followed,
                    (unsigned)p->catalog.newest_timeline);
@@ -214,7 +217,9 @@ stop_at_last_commit(struct plan *p, struct recovery *r, struct err *err)
     if (is_whole) {
         return HA_OK;
     }
-    (void)fputs("a DROP DATABASE had begun; restoring again, to the last commit\n", stderr);
+    (void)fputs("a DROP DATABASE was in progress at the target time; restoring again, up to the "
+                "last commit before it\n",
+                stderr);
     r->is_target_excluded = true;
     if (recover_again(p, r, BEFORE_LAST_COMMIT_SQL, err) != HA_OK) {
         return err->code;
@@ -268,7 +273,10 @@ restore_standby(const struct task *task, struct err *said)
         return said->code;
     }
     if (p.backup->has_bad_pages) {
-        return err_set(said, HA_ECORRUPT, "%s has pages with wrong checksums", p.backup->label);
+        return err_set(said,
+                       HA_ECORRUPT,
+                       "backup %s contains corrupted pages (wrong checksums)",
+                       p.backup->label);
     }
     if (restore_recover(&p, &r, said) != HA_OK) {
         return said->code;
@@ -296,16 +304,17 @@ check_end(const struct plan *p, const struct recovery *r, struct err *err)
     if (last_commit != NULL && p->walk.has_hole) {
         rc = err_set(err,
                      HA_ENOTFOUND,
-                     "the archive lacks %s; allowed: a time before %s",
+                     "the WAL archive is missing the file %s, so choose a time before %s",
                      p->walk.missing,
                      last_commit);
     } else if (last_commit != NULL) {
         rc = err_set(err,
                      HA_ENOTFOUND,
-                     "this member %s; allowed: a time before %s, latest for all that it has, or "
-                     "this time on the primary",
-                     primary_lsn == 0 ? "knows no primary, and may lack the newest WAL"
-                                      : "lacks the newest WAL",
+                     "this member %s. Choose a time before %s, or \"latest\" for everything that "
+                     "this member has, or open the backups on the primary",
+                     primary_lsn == 0
+                         ? "does not know the primary, and might be missing the newest WAL"
+                         : "is missing the newest WAL",
                      last_commit);
     }
     free(end);
@@ -434,7 +443,7 @@ restore_open(const struct task *task, struct err *said)
                ? rc
                : err_set(said,
                          rc,
-                         "%s; name %sanother member with --node, or a directory on another disk",
+                         "%s; choose %sanother member with --node, or a directory on another disk",
                          why.text,
-                         task->only[0] == '\0' ? "one database with --dbname, " : "");
+                         task->only[0] == '\0' ? "a single database with --dbname, " : "");
 }

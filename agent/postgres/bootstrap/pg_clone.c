@@ -113,8 +113,11 @@ choose_places(struct pg_job *job, struct clone *clone)
     TRY(pg_source_connect(job));
     TRY(pg_job_ask(job, pg_job_format(job, CATALOG, clone->slot), CATALOG_MS));
     if (answer->rc != HA_OK) {
-        return err_set(
-            &job->err, answer->rc, "%s does not list its tablespaces: %s", job->from, answer->text);
+        return err_set(&job->err,
+                       answer->rc,
+                       "cannot get the list of tablespaces from %s: %s",
+                       job->from,
+                       answer->text);
     }
     clone->has_slot = strcmp(pg_answer_get(answer, 0, 1), "1") == 0;
     for (int i = 1; i < answer->n_rows; i++) {
@@ -169,7 +172,7 @@ on_line(struct pg_job *job, void *data, const char *line)
                           name,
                           strstr(line, "checksum") != NULL
                               ? "the file has a damaged page"
-                              : "if it is a link, put its target in its place",
+                              : "if it is a symbolic link, replace it with its target",
                           line);
             return false;
         }
@@ -219,10 +222,11 @@ try_base_backup(struct pg_job *job)
     pg_log(job->pg, LOG_LEVEL_INFO, "clone", "checking that %s can send all its files", job->from);
     TRY(run_basebackup(job, OPTIONS, &run));
     if (job->status != 0 && !run.lacks_only_wal) {
-        return err_set(&job->err,
-                       HA_EFAILED,
-                       "a trial base backup of %s failed; nothing was removed",
-                       job->from);
+        return err_set(
+            &job->err,
+            HA_EFAILED,
+            "a test of the base backup from %s failed, so this member's data was not removed",
+            job->from);
     }
     return HA_OK;
 }
@@ -253,9 +257,10 @@ take_base_backup(struct pg_job *job, const struct clone *clone)
     pg_log(job->pg,
            LOG_LEVEL_INFO,
            "clone",
-           "copying from %s, %s",
+           "copying the database from %s (%s)",
            job->from,
-           clone->has_slot ? "its slot for this member keeps the WAL" : "no slot used");
+           clone->has_slot ? "a replication slot there keeps the needed WAL"
+                           : "without a replication slot");
     TRY(run_basebackup(job, options, &(struct run){0}));
     return pg_job_check_status(job, "pg_basebackup");
 }
@@ -313,7 +318,8 @@ check_room_after_upgrade(struct pg_job *job, const struct pg_room *need)
     }
     return err_set(&job->err,
                    HA_ENOSPC,
-                   "free %llu MB, or type: hactl upgrade --finish --force",
+                   "not enough disk space to copy the upgraded database: free %llu MB, or remove "
+                   "the data from before the upgrade with: hactl upgrade --finish --force",
                    (unsigned long long)(pg_room_missing(disk) >> 20) + 1);
 }
 
@@ -329,13 +335,14 @@ make_room(struct pg_job *job, const struct clone *clone, bool *needs_data)
         TRY(pg_swap_make_room(job, &need, needs_data));
         return check_room_after_upgrade(job, &need);
     }
-    pg_log(job->pg,
-           LOG_LEVEL_WARN,
-           "clone",
-           "%s does not report the size of its data: nothing is removed to make room%s%s",
-           job->from,
-           job->answer.rc == HA_OK ? "" : ": ",
-           job->answer.text);
+    pg_log(
+        job->pg,
+        LOG_LEVEL_WARN,
+        "clone",
+        "%s did not report the size of its data, so no old data is removed to free disk space%s%s",
+        job->from,
+        job->answer.rc == HA_OK ? "" : ": ",
+        job->answer.text);
     return HA_OK;
 }
 
@@ -354,7 +361,7 @@ install(struct pg_job *job, const struct clone *clone)
     TRY(pg_control_read_sysid(clone->data, &sysid, err));
     if (sysid != clone->source.sysid) {
         return err_set(
-            err, HA_ECORRUPT, "the base backup has another system identifier than its source");
+            err, HA_ECORRUPT, "the base backup has a different system identifier than its source");
     }
     TRY(pg_file_write_standby_signal(pg, clone->data, err));
     TRY(pg_owned_adapt(pg, clone->data, err));
@@ -397,7 +404,8 @@ pg_clone(struct pg_job *job)
     if (needs_data && keeps_data) {
         return err_set(&job->err,
                        HA_ENOSPC,
-                       "no room for a copy next to the damaged data; hactl reinit removes them");
+                       "not enough disk space for a new copy next to the damaged data. To delete "
+                       "the damaged data and copy again, run hactl reinit for this member");
     }
     if (needs_data) {
         TRY(try_base_backup(job));

@@ -182,7 +182,7 @@ visit(struct pg_job *job,
             pg_log(job->pg,
                    LOG_LEVEL_INFO,
                    "orphans",
-                   "%s (%" PRIu64 " kB) belongs to no table%s",
+                   "the file %s (%" PRIu64 " kB) does not belong to any table%s",
                    path,
                    number_at(&s->files, i, 1) >> 10,
                    flush != NULL ? ", and was removed" : "");

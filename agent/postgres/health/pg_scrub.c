@@ -259,7 +259,7 @@ flush_buffers(struct pg_job *job)
             return pg_job_pause(job, RETRY_MS / 3);
         }
     }
-    return err_set(&job->err, HA_ETIMEOUT, "no file is removed before the primary's checkpoint");
+    return err_set(&job->err, HA_ETIMEOUT, "timed out waiting for a checkpoint on the primary");
 }
 
 /* Orphans are looked for when a database's catalogs have just been read without a fault. */
@@ -319,9 +319,13 @@ try_again(struct postgres *pg, const char *why)
     struct pg_scrub *s = pg->scrub;
 
     s->free_at_ms = uv_now(pg->config.loop) + RETRY_MS;
-    pg_log(pg, LOG_LEVEL_DEBUG, "scrub", "tried again: %s", why);
+    pg_log(pg, LOG_LEVEL_DEBUG, "scrub", "retrying: %s", why);
     if (++s->n_tries == TRIES_MAX) {
-        pg_log(pg, LOG_LEVEL_WARN, "scrub_failed", "the scrub is given up: %s", why);
+        pg_log(pg,
+               LOG_LEVEL_WARN,
+               "scrub_failed",
+               "the corruption check (scrub) stopped after repeated errors: %s",
+               why);
         end(pg, why);
     }
 }
@@ -346,9 +350,9 @@ pass(struct postgres *pg)
     pg_log(pg,
            LOG_LEVEL_INFO,
            "scrub_passed",
-           "no damage was found in %" PRIu64 " MB%s",
+           "the corruption check (scrub) found no damage in %" PRIu64 " MB%s",
            pg->scrub->at.sweep.done_bytes >> 20,
-           f->lacks_checksums ? "; without data checksums, changed bytes cannot be found" : "");
+           f->lacks_checksums ? "; data checksums are off, so it cannot detect changed bytes" : "");
     f->passed_s = clock_wall_ms() / 1000;
     f->has_read_cache = pg->scrub->at.sweep.has_read_cache;
     note_orphans(f, &pg->scrub->errand.at.orphans);
@@ -373,7 +377,7 @@ on_slice(struct postgres *pg, int rc, const char *text)
     if (rc != HA_OK) {
         try_again(pg, text);
     } else if (e->awaits_checkpoint) {
-        try_again(pg, "a page cannot be judged until the primary makes a checkpoint");
+        try_again(pg, "a page cannot be checked until the primary's next checkpoint");
     } else if (e->finding.text[0] != '\0') {
         pg_damage_confirm(pg, &e->suspect, &e->finding);
         end(pg, "");

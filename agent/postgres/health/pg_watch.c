@@ -357,7 +357,11 @@ take_promotion_by_hand(struct postgres *pg)
     f.is_streaming = false;
     f.data = PG_DATA_PRIMARY;
     pg_report_take(pg, &f);
-    pg_log(pg, LOG_LEVEL_WARN, "promoted_by_hand", "it left recovery without a lease");
+    pg_log(pg,
+           LOG_LEVEL_WARN,
+           "promoted_by_hand",
+           "PostgreSQL was promoted outside Hawser, so it has no lease (permission to act as the "
+           "primary)");
     pg_report_tell(pg);
 }
 

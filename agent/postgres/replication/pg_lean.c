@@ -135,8 +135,8 @@ pg_lean_on_look(struct postgres *pg)
                LOG_LEVEL_INFO,
                "lean",
                "%s",
-               is_lean ? "the disk is short of room: PostgreSQL keeps little WAL"
-                       : "PostgreSQL keeps its usual WAL again");
+               is_lean ? "disk space is low, so PostgreSQL keeps less WAL than usual"
+                       : "PostgreSQL keeps the usual amount of WAL again");
         lean->is_lean = is_lean;
         pg_settings_renew(pg);
     } else if (pg->facts.is_in_recovery && free_bytes < reserve) {

@@ -158,7 +158,8 @@ on_care(void *data, const struct pg_answer *answer)
         pg_log(pg,
                LOG_LEVEL_WARN,
                "slot_dropped",
-               "%s: its member was removed, or away for longer than HA_SLOT_TTL",
+               "dropped the replication slot %s, because its member was removed or was unreachable "
+               "for longer than HA_SLOT_TTL",
                pg_answer_get(answer, i, 0));
     }
     pg_session_reset(pg->slots->own);
@@ -362,8 +363,8 @@ on_own_users(void *data, const struct pg_answer *answer)
                 pg_log(pg,
                        LOG_LEVEL_ERROR,
                        "slot_lost",
-                       "the %s slot \"%s\" of the previous primary does not exist here: its "
-                       "consumer must be set up again to stream from this server",
+                       "the previous primary's %s replication slot \"%s\" does not exist on this "
+                       "server. Set up the client that used this slot again",
                        s->known.at[i].is_logical ? "logical" : "physical",
                        s->known.at[i].name);
                 lost_slots_suspect(pg, &s->lost, s->known.at[i].name);
@@ -424,7 +425,8 @@ log_drops(struct postgres *pg, const struct pg_answer *answer)
         pg_log(pg,
                LOG_LEVEL_WARN,
                "slot_dropped",
-               "\"%s\": the primary has no such slot, or this server had it as the primary",
+               "dropped the replication slot \"%s\" on this standby, because the primary has no "
+               "such slot, or because it is left over from when this server was the primary",
                pg_answer_get(answer, i, 0));
     }
 }

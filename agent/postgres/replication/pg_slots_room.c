@@ -173,7 +173,8 @@ note_given_up(struct slots_room *room, const char *address, uint64_t held, uint6
     pg_log(room->pg,
            LOG_LEVEL_WARN,
            "wal_given_up",
-           "%llu MB of WAL are no longer kept for %s; %llu MB of the disk are free",
+           "to save disk space, %llu MB of WAL are no longer kept for the member %s; the disk has "
+           "%llu MB free",
            (unsigned long long)(held >> 20),
            address,
            (unsigned long long)(surplus_free_bytes(room->pg) >> 20));

@@ -128,7 +128,9 @@ connect_to_table(int fd)
             continue;
         }
         if (preload_now_ms() >= full_await_port()) {
-            frontend_fail("57P03", "the gateway reaches no primary now; hactl status says why");
+            frontend_fail("57P03",
+                          "the gateway cannot reach the primary database server; try again, or run "
+                          "\"hactl status\" to see why");
         }
         (void)admission_poll(frontend.fd, -1, 0, table_server(table) == node ? LOOK_MS : 0);
     }
