@@ -16,12 +16,12 @@
 #include "tools/hactl/status/findings.h"
 
 #define START_N1                                                                                   \
-    "Start 10.0.0.1 again (if it runs, check its network; else on that machine: systemctl start "  \
-    "docker)"
-#define N1_IS_GONE "10.0.0.1 (n1), the primary, does not answer (rule 230)"
-#define MEND_N1 "Fix that, or type: hactl switchover "
-#define EXPLAIN "Type: hactl explain, which shows what each agent waits for"
-#define N1_WAITS "10.0.0.1 (n1) is to be the primary, and is not ready: the primary "
+    "Start 10.0.0.1 again (if it is already running, check its network; otherwise run on that "    \
+    "machine: systemctl start docker)"
+#define N1_IS_GONE "10.0.0.1 (n1), the primary, does not respond (rule 230)"
+#define MEND_N1 "Fix the error above, or run: hactl switchover "
+#define EXPLAIN "To see what each agent is waiting for, run: hactl explain"
+#define N1_WAITS "10.0.0.1 (n1) should be the primary, but is not ready: the primary "
 
 struct row {
     const char *here;    /* names, with blanks around */
@@ -33,72 +33,72 @@ struct row {
 };
 
 static const struct row ROWS[] = {
-    {" n2 n3 w ", 230, 340, false, N1_IS_GONE, START_N1 ", or type: hactl switchover 10.0.0.2"},
+    {" n2 n3 w ", 230, 340, false, N1_IS_GONE, START_N1 ", or run: hactl switchover 10.0.0.2"},
     {" n2 n3 w ",
      239,
      340,
      false,
      "its words (rule 239)",
      START_N1
-     "; only if they are permanently lost, type: hactl failover 10.0.0.2 --force --dead 10.0.0.1"},
-    {" n2 n3 w ", 230, 340, true, N1_IS_GONE, "Type: hactl resume && hactl switchover 10.0.0.2"},
+     "; only if they are permanently lost, run: hactl failover 10.0.0.2 --force --dead 10.0.0.1"},
+    {" n2 n3 w ", 230, 340, true, N1_IS_GONE, "Run: hactl resume && hactl switchover 10.0.0.2"},
     {" n2 n3 w ",
      210,
      340,
      true,
-     "10.0.0.1 (n1), the primary, does not answer, and the cluster is paused (rule 210)",
-     "Type: hactl resume && hactl switchover 10.0.0.2"},
+     "10.0.0.1 (n1), the primary, does not respond, and the cluster is paused (rule 210)",
+     "Run: hactl resume && hactl switchover 10.0.0.2"},
     {" n2 n3 w ",
      235,
      340,
      false,
      "its words (rule 235)",
-     START_N1 "; only if that is impossible, type: hactl accept 10.0.0.2"},
+     START_N1 "; only if that is impossible, run: hactl accept 10.0.0.2"},
     {" n2 n3 w ",
      234,
      340,
      false,
      "its words (rule 234)",
-     "It goes on by itself; hactl explain shows details"},
+     "Wait: this should resolve automatically; hactl explain shows details"},
     {" n1 n2 w ",
      200,
      321,
      false,
      N1_WAITS "(rule 321)",
-     "It goes on by itself; if it does not, type: hactl switchover 10.0.0.2"},
-    {" n1 n2 w ", 200, 324, false, N1_WAITS "(rule 324)", "Type: hactl switchover 10.0.0.2"},
+     "Wait: this should resolve automatically; if it does not, run: hactl switchover 10.0.0.2"},
+    {" n1 n2 w ", 200, 324, false, N1_WAITS "(rule 324)", "Run: hactl switchover 10.0.0.2"},
     {" n1 n2 w ", 200, 329, false, N1_WAITS "(rule 329)", MEND_N1 "10.0.0.2"},
-    {" n1 n2 w ", 230, 346, false, N1_WAITS "(rule 346)", "Type: hactl switchover 10.0.0.2"},
+    {" n1 n2 w ", 230, 346, false, N1_WAITS "(rule 346)", "Run: hactl switchover 10.0.0.2"},
     {" n1 n3 w ",
      230,
      346,
      false,
      N1_WAITS "(rule 346)",
-     "Look at the disks, else restart the machine, of 10.0.0.1"},
+     "Check the disks and, if they are healthy, reboot 10.0.0.1"},
     {" n1 n3 w ",
      200,
      324,
      false,
      N1_WAITS "(rule 324)",
      "Restore the data directory of 10.0.0.1, and restart its agent"},
-    {" n1 n3 w ", 200, 329, false, N1_WAITS "(rule 329)", "Fix what it names on 10.0.0.1"},
+    {" n1 n3 w ", 200, 329, false, N1_WAITS "(rule 329)", "Fix the error above on 10.0.0.1"},
     {" n1 n3 w ",
      200,
      332,
      false,
      N1_WAITS "(rule 332)",
-     "Start 10.0.0.2 again (if it runs, check its network; else on that machine: systemctl start "
-     "docker)"},
-    {" n1 n2 n3 w ", 235, 340, false, "its words (rule 235)", "Type: hactl accept 10.0.0.2"},
+     "Start 10.0.0.2 again (if it is already running, check its network; otherwise run on that "
+     "machine: systemctl start docker)"},
+    {" n1 n2 n3 w ", 235, 340, false, "its words (rule 235)", "Run: hactl accept 10.0.0.2"},
     {" n2 ",
      0,
      340,
      false,
-     "only 1 of 4 members answer, which is no majority; no answer from 10.0.0.1,10.0.0.3,10.0.0.9",
-     "Start 10.0.0.1,10.0.0.3,10.0.0.9 again (if they run, check their network; else on that "
-     "machine: systemctl start docker); only if "
-     "they are permanently lost, type: hactl failover 10.0.0.2 --force --dead "
-     "10.0.0.1,10.0.0.3,10.0.0.9"},
+     "only 1 of 4 members are reachable, which is not a majority; no response from "
+     "10.0.0.1,10.0.0.3,10.0.0.9",
+     "Start 10.0.0.1,10.0.0.3,10.0.0.9 again (if they are already running, check their network; "
+     "otherwise run on that machine: systemctl start docker); only if they are permanently lost, "
+     "run: hactl failover 10.0.0.2 --force --dead 10.0.0.1,10.0.0.3,10.0.0.9"},
 };
 
 static struct core core;
@@ -185,9 +185,9 @@ a_member_that_is_no_longer_listed_is_listed_again_first(void **state)
     (void)state;
     arrange(&(struct row){.here = " n1 n2 n3 w ", .rule = 231, .holder_rule = 340});
     SCENE_TEXT(core.state.declaration.members[1].address, "10.0.0.7");
-    check_act("Put 10.0.0.2 back into REPLICAS_IP, deploy, and type: hactl switchover 10.0.0.2");
+    check_act("Put 10.0.0.2 back into REPLICAS_IP, deploy, and run: hactl switchover 10.0.0.2");
     core.state.is_listed = true;
-    check_act("Type: hactl members add 10.0.0.2 --wait && hactl switchover 10.0.0.2");
+    check_act("Run: hactl members add 10.0.0.2 --wait && hactl switchover 10.0.0.2");
     assert_string_equal(picture_text(answers.at[0].json, "advice.command"),
                         "hactl members add 10.0.0.2 --wait && hactl switchover 10.0.0.2");
 }
@@ -199,12 +199,12 @@ what_a_switchover_would_lose_stands_before_its_command(void **state)
     arrange(&ROWS[0]);
     check_act(ROWS[0].act);
     assert_string_equal(advice.cost,
-                        "At risk in a switchover: what only 10.0.0.1 has, and no standby received "
+                        "At risk in a switchover: commits on 10.0.0.1 that no standby has received "
                         "(at least 256 bytes of WAL)");
     core.state.sync_set = 6;
     core.state.sync_count = 1;
     check_act(ROWS[0].act);
-    assert_string_equal(advice.cost, "At risk in a switchover: no acknowledged commit");
+    assert_string_equal(advice.cost, "A switchover will not lose any committed transactions");
 }
 
 /* The governor's sentence is "its words", and names nobody. */
@@ -214,10 +214,10 @@ the_member_of_a_rule_is_not_read_from_its_sentence(void **state)
     (void)state;
     arrange(&(struct row){.here = " n1 n2 n3 w ", .rule = RULE_ONLY_OTHER_TIMELINE});
     core.governor_member = core.state.members[2].id;
-    check_act("Type: hactl accept 10.0.0.3");
+    check_act("Run: hactl accept 10.0.0.3");
     core.governor_rule = RULE_BEST_COPY_STUCK;
-    check_act(
-        "Look at PostgreSQL on 10.0.0.3; only to give up its WAL, type: hactl accept 10.0.0.2");
+    check_act("Check PostgreSQL on 10.0.0.3; only if you accept losing the newer commits on that "
+              "member, run: hactl accept 10.0.0.2");
 }
 
 static void
@@ -227,7 +227,7 @@ older_data_are_offered_last(void **state)
     arrange(&ROWS[0]);
     core.status.pg.timeline = 1;
     core.status.pg.lineage = 1;
-    check_act(START_N1 "; only if that is impossible, type: hactl switchover 10.0.0.2");
+    check_act(START_N1 "; only if that is impossible, run: hactl switchover 10.0.0.2");
     core.status.is_nofailover = true;
     check_act(START_N1);
 }
@@ -253,16 +253,16 @@ before_there_are_data_no_command_makes_it_worse(void **state)
          0,
          false,
          "",
-         START_N1 "; or, to begin with an empty database elsewhere, type: hactl switchover "
-                  "10.0.0.2"},
+         START_N1
+         "; or, to start with an empty database on another member, run: hactl switchover 10.0.0.2"},
         {" n1 n2 n3 w ", 201, 0, false, "", EXPLAIN},
         {" n1 n2 n3 w ",
          202,
          0,
          false,
          "",
-         "Restore the data directory of 10.0.0.1 or move it away, and restart its agent"},
-        {" n1 n2 n3 w ", 203, 0, false, "", "Type: hactl switchover 10.0.0.2"},
+         "Restore the data directory of 10.0.0.1 or move it elsewhere, and restart its agent"},
+        {" n1 n2 n3 w ", 203, 0, false, "", "Run: hactl switchover 10.0.0.2"},
         {" n2 n3 w ", 203, 0, false, "", START_N1},
         {" n1 n3 w ", 200, 390, false, "", MEND_N1 "10.0.0.3"},
     };
@@ -286,8 +286,8 @@ a_primary_that_lets_nobody_in_is_none(void **state)
     arrange(&(struct row){.here = " n1 n3 w ", .rule = 200, .holder_rule = 332});
     scene_peer(&core, 0)->status.lease_left_ms = 1700;
     scene_peer(&core, 0)->status.is_closed = true;
-    check_act("Start 10.0.0.2 again (if it runs, check its network; else on that machine: "
-              "systemctl start docker)");
+    check_act("Start 10.0.0.2 again (if it is already running, check its network; otherwise run on "
+              "that machine: systemctl start docker)");
     assert_string_equal(advice.why, N1_WAITS "(rule 332)");
 }
 
@@ -300,15 +300,16 @@ a_primary_that_cannot_commit_has_advice_too(void **state)
     core.pg.is_streaming = false;
     assert_false(ask());
     assert_string_equal(advice.code, "commits_wait");
-    assert_string_equal(advice.act, "Fix that on 10.0.0.2, or type: hactl settings set HA_SYNC=on");
+    assert_string_equal(advice.act,
+                        "Fix that problem on 10.0.0.2, or run: hactl settings set HA_SYNC=on");
     scene_peer(&core, 0)->status.health = HEALTH_HUNG;
     (void)setenv("HACTL_AS", "./demo hactl", 1);
     assert_false(ask());
     (void)unsetenv("HACTL_AS");
     assert_string_equal(advice.code, "primary_sick");
     assert_string_equal(advice.act,
-                        "Type: ./demo hactl restart 10.0.0.1; to replace it, type: ./demo hactl "
-                        "switchover 10.0.0.2");
+                        "Run: ./demo hactl restart 10.0.0.1; to move the primary to another "
+                        "member, run: ./demo hactl switchover 10.0.0.2");
 }
 
 static void
@@ -334,12 +335,14 @@ agents_that_disagree_are_each_shown(void **state)
     scene_healthy(&core, 1);
     check_dissent("");
     arrange(&(struct row){.here = " n2 "});
-    check_dissent("As 10.0.0.2 sees it, nobody takes writes: only 1 of 4 members answer, which is "
-                  "no majority; no answer from 10.0.0.1,10.0.0.3,10.0.0.9\n");
+    check_dissent(
+        "According to the agent on 10.0.0.2, no server accepts writes: only 1 of 4 members are "
+        "reachable, which is not a majority; no response from 10.0.0.1,10.0.0.3,10.0.0.9\n");
     assert_true(ask());
     arrange(&(struct row){.here = " n3 "});
-    check_dissent("As 10.0.0.3 sees it, nobody takes writes: only 1 of 4 members answer, which is "
-                  "no majority; no answer from 10.0.0.1,10.0.0.2,10.0.0.9\n");
+    check_dissent(
+        "According to the agent on 10.0.0.3, no server accepts writes: only 1 of 4 members are "
+        "reachable, which is not a majority; no response from 10.0.0.1,10.0.0.2,10.0.0.9\n");
 }
 
 static void

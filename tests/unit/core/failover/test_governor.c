@@ -139,7 +139,7 @@ static const struct row ROWS[] = {
     {"lost after it committed alone", lost_after_it_committed_alone, 246, 0, 0, "no synchronous standby"},
     {"lost, any lag is allowed", lost_and_any_lag_is_allowed, 250, COMMAND_APPOINT, N2, ""},
 
-    {"synchronous: who has every write is here", lost_and_both_of_the_set_are_here, 250, COMMAND_APPOINT, N2, "every acknowledged write"},
+    {"synchronous: who has every write is here", lost_and_both_of_the_set_are_here, 250, COMMAND_APPOINT, N2, "every committed transaction"},
     {"synchronous: one who may have more is away", lost_and_one_of_the_set_is_away, 235, 0, 0, ""},
 
     {"most WAL wins", n3_has_more, 250, COMMAND_APPOINT, N3, "most WAL"},
@@ -160,13 +160,13 @@ static const struct row ROWS[] = {
     {"planned: the successor has it all", stopped_and_n3_has_it_all, 250, COMMAND_APPOINT, N3, "handover"},
     {"planned: the successor lacks the last record", stopped_and_n3_lacks_the_last_record, 223, 0, 0, "10.0.0.3"},
     {"planned: the successor is away", stopped_and_n3_is_away, 223, 0, 0, "does not respond"},
-    {"planned: nobody has shown it yet", stopped_by_plan, 223, 0, 0, "waiting to see the last WAL record"},
+    {"planned: nobody has shown it yet", stopped_by_plan, 223, 0, 0, "waiting for a standby to confirm that it has all of the old primary's WAL"},
     {"planned: the declared has it all", stopped_and_the_declared_has_it_all, 250, COMMAND_APPOINT, N3, "planned shutdown"},
     {"planned: somebody has it all, auto", stopped_and_somebody_has_it_all, 250, COMMAND_APPOINT, N3, "planned shutdown"},
     {"planned: somebody has it all, declared", stopped_and_somebody_has_it_all_under_declared, 223, 0, 0, ""},
     {"planned: an unopened reign proves nothing", stopped_before_it_was_open, 223, 0, 0, ""},
-    {"planned: patience ends", stopped_and_nobody_has_shown_it, 242, 0, 0, "10.0.0.2 lacks"},
-    {"planned: nobody has the last record", stopped_and_the_last_record_is_required, 242, 0, 0, "10.0.0.2 lacks"},
+    {"planned: patience ends", stopped_and_nobody_has_shown_it, 242, 0, 0, "10.0.0.2 is missing"},
+    {"planned: nobody has the last record", stopped_and_the_last_record_is_required, 242, 0, 0, "10.0.0.2 is missing"},
 
     {"a lost disk is replaced", n3_comes_empty, 261, COMMAND_MEMBER_REPLACE, N3, "10.0.0.3 lost its disk"},
     {"not while members change", n3_comes_empty_during_a_change, 200, 0, 0, ""},
