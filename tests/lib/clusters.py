@@ -18,7 +18,8 @@ import template
 WRITER_PAUSE_US = 10_000  # hundreds of writes a second show a gap as well as thousands do
 LOG_LINES = 25
 # Why a cluster is not ready for a failover by its size, however long one waits.
-NEVER_READY = ("a failover needs three members", "the successor's commits would wait")
+COSTS = ("At risk", "Waiting does not lose", "A switchover will not lose")
+NEVER_READY = ("a failover needs three members", "after a failover, ")
 LACKS_LEDGER = ("SELECT to_regclass('hawser_ledger') IS NULL FROM pg_stat_wal_receiver"
                 " WHERE status = 'streaming'")
 
@@ -195,7 +196,7 @@ def type_what_status_says(lab, wanted):
         return (done, first) if all(w in first for w in wanted) else None
     done, first = labs.wait_for(f"the status to begin with {wanted}", look, 60)
     check(done.returncode == 1, f"exit status {done.returncode} without a primary")
-    check(first.split("\n")[1].startswith("At risk"), f"no cost in: {first}")
+    check(first.split("\n")[1].startswith(COSTS), f"no cost in: {first}")
     _, found, commands = first.rpartition(": hactl ")
     check(found, f"no command in: {first}")
     for command in commands.split("&& hactl "):

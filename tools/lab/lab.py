@@ -309,7 +309,7 @@ class Node:
         """SIGHUP, and until the agent has put its files in force (True) or refused them."""
         said = len(self.log_text())
         self.kill_agent(signal.SIGHUP)
-        ends_with = ("the secrets were read again", "all secrets stay as they were")
+        ends_with = ("the secrets were read again", "the previous secrets stay in effect")
         return wait_for(f"{self.name} to read its secrets", lambda: [
             text for text in ends_with if text in self.log_text()[said:]])[0] == ends_with[0]
 

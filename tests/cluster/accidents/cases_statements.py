@@ -166,7 +166,7 @@ def small_inserts(site):
     site.fill()
     site.expect("ok", "SELECT count(*) FROM pages", user="wiki")
     if not site.is_plain:
-        check(site.wait_status("no more rows").startswith("Writes fail"), "the first line")
+        check(site.wait_status("that add rows").startswith("Writes fail"), "the first line")
         advice.follow(site.lab, "no_room",
                       before=lambda _: [site.leave(node, 170) for node in site.nodes])
         advice.follow(site.lab, "reserve_reached",

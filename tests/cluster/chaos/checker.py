@@ -16,7 +16,7 @@ Read = collections.namedtuple("Read", "sent received host reign timeline writer 
 #   restarts    (from, to) of each restart of the whole cluster
 #   disks_lost  (host, moment)
 Record = collections.namedtuple("Record", "cases reigns lossless restarts disks_lost")
-NOTHING_LOST = ("handover", "planned shutdown", "every acknowledged write")  # in a reign's reason
+NOTHING_LOST = ("handover", "planned shutdown", "has every committed")  # in a reign's reason
 
 
 def parse_lsn(text):

@@ -66,7 +66,7 @@ class Drills(trial.Trial):
             (n.status()["declaration"]["failover"], n.status()["declaration"]["sync"])
             == (failover, sync) for n in self.lab.nodes))
         labs.wait_for("the guarantee", lambda: sync == "off"
-                      or "each commit is on" in self.lab.hactl("status").stdout)
+                      or "each commit is also stored on" in self.lab.hactl("status").stdout)
 
     def terminate(self, nodes):
         """Returns what lets each of them start again."""
@@ -106,7 +106,7 @@ class Drills(trial.Trial):
         named = re.search(r"hactl (resume|(?:switchover|accept) [\w.]+|settings set \w+=\w+)",
                           status)
         head = " ".join(status.split("\n")[:2])
-        if not named or "goes on by itself" in status or "for a failover" in head:
+        if not named or "should resolve automatically" in status or "for a failover" in head:
             return
         verb, *words = named[1].split()
         if verb == "accept":
@@ -114,7 +114,7 @@ class Drills(trial.Trial):
                       self.hactl(verb, *words))
             words.append("--force")
         elif verb == "switchover":
-            risk = re.search(r"At risk[^:]*: (.*)", status)
+            risk = re.search(r"(?:At risk[^:]*: |(?=A switchover will not lose))(.*)", status)
             self.note("typed", self.lab.node(words[0]).number, verb, risk[1] if risk else "")
         self.hactl(verb, *words)
 

@@ -261,7 +261,7 @@ def with_record(case=(), reign=(), **changes):
     lost = s.history().lost
     kept = {"host": A, "timeline": 1, "commits": len(lost), "is_saved": True,
             "last_lsn": f"0/{lost[-1].lsn + 8:X}", **dict(case)}
-    row = {"reign": 2, "fork_lsn": f"0/{FORK:X}", "why": "the primary is gone", **dict(reign)}
+    row = {"reign": 2, "fork_lsn": f"0/{FORK:X}", "why": "the old primary was lost", **dict(reign)}
     return s.found(record=checker.Record([kept], [row], [], [], [])._replace(**changes))
 
 

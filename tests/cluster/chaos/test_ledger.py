@@ -34,7 +34,7 @@ UNCOVERED = {
     "a_consent_before_the_last_commit": [*commits()[:99], typed("unknown"), commits()[99]],
     "a_consent_for_another_member": [*commits(), typed("unknown", member=3)],
     "a_loss_shown_as_nothing": [*commits(), typed("nothing", "switchover")],
-    "a_loss_shown_as_no_commit": [*commits(), typed("no acknowledged commit", "switchover")],
+    "a_loss_shown_as_no_commit": [*commits(), typed("A switchover will not lose", "switchover")],
     "an_accept_without_force": [*commits(), typed("unknown", "accept")],
     "a_setting": [*commits(), typed("unknown", "settings set HA_SYNC=strict")],
 }

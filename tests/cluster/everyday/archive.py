@@ -118,7 +118,7 @@ def archive_after_power_failure(case):
 
 def archive_with_a_hole(case):
     """A standby is copied after the archiver has stopped, and takes over: rule 690."""
-    said, n = "the WAL archive has a hole", case.standbys[0]
+    said, n = "the WAL archive has a gap", case.standbys[0]
     Archive(case).hang(case.primary)
     old = n.postmaster()
     case.hactl("reinit", n.ip)

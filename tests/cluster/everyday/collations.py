@@ -5,7 +5,7 @@ from unittest import mock
 
 from fieldlab import DBA, check, labs, row
 
-DIFFERS = "collation version differs"
+DIFFERS = r"collation version \(text sort order\) (?:differs|has changed)"
 SHOP = 'sh"öp'
 SCHEMA = """
     CREATE COLLATION english (provider = icu, locale = 'en');
@@ -40,7 +40,7 @@ def collation_version_differs(case):
     ask(SCHEMA, DUPLICATE, "UPDATE pg_collation SET collversion = '1.0' WHERE collname = 'english' "
                            "OR collname = 'fr-x-icu'")
     case.hactl("restart", standby.ip)  # or it takes five minutes
-    case.says(rf'streaming; {DIFFERS}: sh"\?\?p \(1.0, here \d')
+    case.says(rf'streaming, but the {DIFFERS}: sh"\?\?p \(1.0, here \d')
     check(standby.metric("hawser_collation_differs") == 1, "the metric does not say it")
     before = files()
     said = reindex("--dry-run")
@@ -55,7 +55,7 @@ def collation_version_differs(case):
     check(ask("SELECT datcollversion FROM pg_database WHERE datname = current_database()") == "0.9",
           "the new version is recorded, though an index was not built")
     case.hactl("switchover", standby.ip)
-    case.says(rf"the primary; {DIFFERS}.*\n.*hactl reindex", 30)
+    case.says(rf"the primary, but the {DIFFERS}.*\n.*hactl reindex", 30)
     case.primary = standby
     ask("DELETE FROM t WHERE n = 2")
     status, said = reindex()

@@ -169,7 +169,7 @@ def type_command(case):
         if lines[0].startswith(("Writes work", "Writes are not confirmed")):
             del lines[0]
         line = lines[2 if lines[0].startswith(("No primary", "Writes fail")) else 0]
-        found = re.search(r"\btype: (hactl (?!explain).+?)([,;] |$)", line, re.IGNORECASE)
+        found = re.search(r"\brun: (hactl (?!explain).+?)([,;] |$)", line, re.IGNORECASE)
         return found and found[1]
 
     def typed():
@@ -195,7 +195,7 @@ def wait_ready(case):
     """The verdict is of a moment, and an event may take a moment to show: it must last."""
     def lasts():
         done = case.lab.hactl("status")
-        is_ready = done.returncode == case.exit_status and "nothing lost" in done.stdout
+        is_ready = done.returncode == case.exit_status and "without data loss" in done.stdout
         against = doubts(case) if is_ready else []
         said.append(done.stdout + "\n".join(against))
         if against or not is_ready:

@@ -184,7 +184,7 @@ def postmaster_stopped(case):
 def hung_under_declared(case):
     """The same with HA_FAILOVER=declared: the status names a restart."""
     case.primary.postmaster().kill(signal.SIGSTOP)
-    case.says("^Writes fail: n1, the primary, is sick", 40)
+    case.says("^Writes fail: n1, the primary, is unhealthy", 40)
     yield
 
 
@@ -193,7 +193,7 @@ def hung_under_declared_and_replaced(case):
     server = case.primary.postmaster()
     for process in server, *map(labs.Process, labs.descendants(server.pid)):
         process.kill(signal.SIGSTOP)
-    case.says("to replace it, type: hactl switchover", 40)
+    case.says("to another member, run: hactl switchover", 40)
     case.hactl("switchover", case.standbys[0].name)
     labs.wait_for("that primary", lambda: case.latest() is case.standbys[0], 60)
     yield
@@ -206,7 +206,7 @@ def hung_right_after_its_start(case):
             concurrent.futures.ThreadPoolExecutor() as pool:
         log.read()
         pool.submit(case.hactl, "restart", p.ip)
-        labs.wait_for("its start", lambda: "PostgreSQL is back" in log.read(), 60, every=0.002)
+        labs.wait_for("its start", lambda: "is running again" in log.read(), 60, every=0.002)
         server = p.postmaster()
         server.kill(signal.SIGSTOP)
     labs.wait_for("the agent to end it", lambda: not server.alive(), 30)

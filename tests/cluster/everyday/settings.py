@@ -85,7 +85,7 @@ def huge_pages_demanded(case):
     case.says("set aside: huge_pages\n", 30)
     frame.check(case.ask(case.primary, "SHOW shared_buffers") == "64MB", "a good value was lost")
     case.reset("huge_pages", "shared_buffers")
-    labs.wait_for("its line to go", lambda: "set aside" not in case.lab.hactl("status").stdout)
+    labs.wait_for("its line to go", lambda: "is not applied" not in case.lab.hactl("status").stdout)
     yield
 
 
@@ -132,11 +132,11 @@ def typing_error_in_the_file(case):
 def library_missing_for_sessions(case):
     """session_preload_libraries names a library that is not there: no new session begins."""
     case.alter("session_preload_libraries = 'nosuch'", nodes=[case.primary])
-    case.says("a library to preload is missing")
+    case.says("a library that they must preload is missing")
     labs.let_pass(10)
     shell, *statements = frame.printed_for(720)
     frame.type_in_container(case.primary, shell, "".join(f"{s};\n" for s in statements))
-    case.says_no_more("a library to preload is missing")
+    case.says_no_more("a library that they must preload is missing")
     yield
 
 

@@ -115,7 +115,7 @@ def restart_without_snapshot(case, standbys):
             n, f"SELECT pg_last_wal_replay_lsn() >= '{lsn}'") == "t")
         n.stop_agent()
         n.start()
-        case.says(f"{n.name}: streaming; no clients", 30)
+        case.says(f"{n.name}: streaming, but accepts no connections", 30)
 
 
 def too_many_subtransactions(case):
@@ -134,7 +134,7 @@ def newest_wal_behind_closed_doors(case):
     case.primary.power_off()
     case.lab.heal()
     labs.wait_for("the declaration", lambda: case.lab.hactl("declare", behind.ip).returncode == 0)
-    case.says(rf"^.*{closed.name} has the newest WAL and cannot pass it on", 40)
+    case.says(rf"^.*{closed.name} has the newest WAL, but cannot send it", 40)
     yield
     case.ask(case.latest(), "DROP TABLE sub")
 
@@ -332,7 +332,7 @@ row(replay_paused_then_declared, 0, not_ready="replay is paused")
 row(replay_delayed, 0, not_ready="replay is delayed", full=True)
 row(replay_delayed_a_little, 0, not_ready="replay is delayed", full=True)
 row(replay_paused_over_a_cut, 1, full=True)
-row(query_in_the_way, 0, not_ready="waits for a query")
+row(query_in_the_way, 0, not_ready="is blocked by a query")
 row(too_many_subtransactions, 4)
 row(newest_wal_behind_closed_doors, 20, command=True, full=True, failover="declared")
 row(restore_command_hangs, 30, full=True)

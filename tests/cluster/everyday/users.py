@@ -82,7 +82,7 @@ def everything_is_logged(case):
 def database_dropped(case):
     """DROP DATABASE postgres."""
     case.ask(case.primary, "DROP DATABASE postgres WITH (FORCE)")
-    case.says("the database postgres is gone")
+    case.says("the database postgres was dropped")
     yield
     case.ask(case.latest(), "CREATE DATABASE postgres")
 
@@ -102,7 +102,7 @@ def database_closed(case):
     case.ask(case.primary, "ALTER DATABASE postgres WITH ALLOW_CONNECTIONS false",
              "ALTER DATABASE template1 WITH ALLOW_CONNECTIONS false",
              "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'postgres'")
-    case.says("the database postgres is gone, or takes no connections")
+    case.says("the database postgres was dropped or does not allow connections")
     case.ask(case.primary, "ALTER DATABASE postgres WITH ALLOW_CONNECTIONS true")
     yield
     case.ask(case.latest(), "ALTER DATABASE template1 WITH ALLOW_CONNECTIONS true")
@@ -267,7 +267,7 @@ def full_of_superusers(case):
     crowd = [case.lab.client_popen("sh", "-c", hold, labs.PSQL, "-Xwh", case.primary.ip, "-U", DBA,
                                    "-d", POSTGRES) for _ in range(places)]
     try:
-        case.says("all connections for ordinary roles are taken", 25)
+        case.says("all connections available to ordinary roles are in use", 25)
         labs.let_pass(10)
     finally:
         for client in crowd:

@@ -11,7 +11,7 @@ from harness import check
 def sockets_swept_declared(case):
     """The primary's sockets and shared memory are removed, and nobody may take over."""
     sweep(case.primary)
-    case.says("shared memory was removed: hactl restart", 40)
+    case.says("shared memory was deleted; run: hactl restart", 40)
     case.hactl("restart", case.primary.ip)
     case.ask(case.primary, "SELECT 1")
     yield
@@ -31,7 +31,7 @@ def long_recovery(case):
                   lambda: case.ask(n, f"SELECT pg_last_wal_replay_lsn() >= '{end}'") == "t")
     logged, begun = len(n.log_text()), time.monotonic()
     n.kill_postmaster()
-    case.says(r"replays WAL: [\d.]+ MB/s, about \d\d+ MB and \d+ s left", 60)
+    case.says(r"replaying WAL: [\d.]+ MB/s, about \d\d+ MB and \d+ s left", 60)
     labs.wait_for("the log to say it", lambda: "replaying WAL: " in n.log_text(), 60)
     knocks = n.log_text()[logged:].count("connection received: host=[local]")
     seconds = time.monotonic() - begun
@@ -58,7 +58,7 @@ def roles_locked_for_long(case):
         labs.PSQL, "-X", "-h", case.primary.ip, "-U", DBA, "-d", APP, "-c",
         "LOCK pg_authid; COPY (SELECT WHERE false) TO PROGRAM "
         f"'until test -f {enough}; do sleep 0.1; done'")
-    case.says("new sessions wait for a lock", 40)
+    case.says("new connections wait for a lock", 40)
     labs.let_pass(10)
     labs.run("touch", enough)
     labs.ends(p, 30)

@@ -254,7 +254,7 @@ class Cluster:
             try:
                 node.sql("SELECT 1")
             except labs.LabError as error:
-                return "may not acknowledge" in str(error) or "no answer in" in str(error)
+                return "not allowed to act as" in str(error) or "no answer in" in str(error)
             raise AssertionError(f"{label}: a stale primary answers")
         wait_for(f"{label}: a refusal", is_refused)
 

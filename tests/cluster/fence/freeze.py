@@ -22,7 +22,7 @@ from waiting import stretch
 LEASE_MS = 1000
 LATE_MS = 100
 GUARDIANS = ("none", "worker", "haguard")
-GUARDS = "haguard: guards the server under reign 7"
+GUARDS = "haguard: watching the primary's lease (reign 7)"
 
 
 class Load:
@@ -127,7 +127,7 @@ def one_fault(bench, name, fault, guardian):
     if guardian != "none":
         server.ends()
     else:
-        wait_for("a refusal", lambda: "may not acknowledge" in server.read_log())
+        wait_for("a refusal", lambda: "not allowed to act as" in server.read_log())
     last = load.finish()
     label = f"{fault}, {guardian}"
     late_ms = (last - deadline) / 1e6

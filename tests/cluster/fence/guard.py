@@ -174,7 +174,7 @@ def the_death_of_the_agent_ends_the_server(bench):
     load.finish()
     wait_for("the guardian's end", lambda: not is_alive(stub.child))
     assert not any(is_alive(p) for p in pids)
-    assert "the agent died" in server.read_log()
+    assert "the agent has exited" in server.read_log()
 
 
 def the_death_of_the_guardian_ends_the_server(bench):

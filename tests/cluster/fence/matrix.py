@@ -435,7 +435,7 @@ def what_has_no_client_writes_nothing_either(bench):
         owner.value("BEGIN; LOCK av IN SHARE UPDATE EXCLUSIVE MODE")
         server.sql("INSERT INTO av SELECT generate_series(1, 1000)")
         stub.revoke()
-    refusal = r"may not acknowledge.*\n.*HINT.*\n.*analyze of table .postgres.public.av"
+    refusal = r"not allowed to act.*\n.*DETAIL.*\n.*HINT.*\n.*analyze of table .postgres.public.av"
     wait_for("autovacuum to be refused", lambda: re.search(refusal, server.read_log()))
     server.stop()
     stub.hold()

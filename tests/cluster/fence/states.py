@@ -463,7 +463,7 @@ def a_walsender_that_has_nothing_to_send_is_cut_as_well(bench):
             assert receiver.collect().is_lost, kind
         # The client is cut first, and the log told then.
         wait_for(f"{kind}: the log to say that it was cut",
-                 lambda s=server: "connection cut without an acknowledgement" in s.read_log())
+                 lambda s=server: "closed a client connection without" in s.read_log())
         log = server.read_log()
         assert "terminating walsender process due to replication timeout" not in log, kind
         server.stop()

@@ -27,7 +27,7 @@ def readdress(lab, numbers):
 def offered(lab):
     """The words of the command that the status begins with."""
     return labs.wait_for("the status to offer the move", lambda: re.match(
-        r"MOVED: .*\nIf .* type: hactl (members move .*)", lab.hactl("status").stdout))[1].split()
+        r"MOVED: .*\nIf .* run: hactl (members move .*)", lab.hactl("status").stdout))[1].split()
 
 
 def succeeds(lab, *words):
@@ -80,11 +80,11 @@ def all_members_get_other_addresses_and_keep_everything(run):
     one, two, three = words_of(lab)
     starts = [record(n)["start"] for n in lab.nodes]
     for words, text in (([one, two], "n3 is missing"),
-                        ([one, two, f"n2={n3.ip}"], "n2 is named twice"),
-                        ([one, two, f"n3={n2.ip}"], "given to two members"),
-                        ([one, two, f"n4={n3.ip}"], "of no member"),
+                        ([one, two, f"n2={n3.ip}"], "n2 is listed twice"),
+                        ([one, two, f"n3={n2.ip}"], "listed for two members"),
+                        ([one, two, f"n4={n3.ip}"], "exactly one member"),
                         ([one, f"n2={n3.ip}", f"n3={n2.ip}"], "is not n2"),
-                        ([one, two, f"n3={labs.NET}.99"], "no agent answers")):
+                        ([one, two, f"n3={labs.NET}.99"], "no agent responds")):
         done = lab.hactl("members", "move", *words)
         check(done.returncode in (2, 4) and text in done.stderr, f"{words}: {done.stderr}")
     check([record(n)["start"] for n in lab.nodes] == starts and not any(
@@ -132,7 +132,7 @@ def a_swap_with_a_witness_is_interrupted_and_repeated(run):
     order(first, source=said[source]["id"], start=said[first]["start"],
           term=max(r["term"] for r in said.values()) + 1,
           members=[{"id": said[n]["id"], "address": n.ip} for n in lab.nodes])
-    first.wait_logged("gets the log from another one")
+    first.wait_logged("gets the Raft log from another member")
     readdress(lab, {})
     lab.start()
     check(sorted(offered(lab)) == sorted(command) and not lab.writable(), "it went on by itself")

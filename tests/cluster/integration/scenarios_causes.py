@@ -75,7 +75,8 @@ def commits_that_wait_are_the_first_line_and_its_command_ends_them(run):
     standby.sql("SELECT pg_wal_replay_pause()")
     psql, _ = waiting_commit(lab, primary, "SET synchronous_commit = remote_apply",
                              "CREATE TABLE a ()")
-    said = wait_status(lab, rf"^Commits wait: .*{standby.name}: replay is paused: (.*)\nAt risk")
+    said = wait_status(lab, rf"^Commits wait: .*{standby.name}: WAL replay is paused.*?: (.*)"
+                            r"\nWaiting")
     run.note(said.string)
     standby.sql(said[1])
     check(psql.wait(timeout=60) == 0, "the commit failed")
@@ -83,12 +84,12 @@ def commits_that_wait_are_the_first_line_and_its_command_ends_them(run):
 
     standby.power_off()
     psql, _ = waiting_commit(lab, primary, "CREATE TABLE b ()")
-    said = wait_status(lab, rf"^Commits wait: .*no answer from {standby.name}\nAt risk.*\n"
-                            rf"Start {standby.name} .*type: hactl (.*)")
+    said = wait_status(lab, rf"^Commits wait: .*no response from {standby.name}\nAt risk.*\n"
+                            rf"Start {standby.name} .*run: hactl (.*)")
     run.note(said.string)
     lab.hactl(*said[1].split(), check=True)
     check(psql.wait(timeout=60) == 0, "the commit failed")
-    wait_status(lab, "asynchronous until a standby is back")
+    wait_status(lab, "asynchronous until a standby is available again")
     primary.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
     wait_for("its slot to be idle", lambda: primary.sql(
         "SELECT bool_and(NOT active) FROM pg_replication_slots") == "t")

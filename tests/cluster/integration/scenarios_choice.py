@@ -29,9 +29,9 @@ def log_times(node, pattern):
 def let_go_before(reign, lab, candidates):
     """Every candidate's last word before the appointment was that its receiver is gone."""
     for n in candidates:
-        n.wait_logged(f"reign {reign} is held by")
-    begun = min(log_times(n, rf"reign {reign} is held by")[0] for n in lab.nodes
-                if log_times(n, rf"reign {reign} is held by"))
+        n.wait_logged(f"(reign {reign}): the primary is")
+    begun = min(log_times(n, rf"\(reign {reign}\): the primary is")[0] for n in lab.nodes
+                if log_times(n, rf"\(reign {reign}\): the primary is"))
     for n in candidates:
         times = [t for t in log_times(n, r"rule=367 ") if t <= begun]
         check(times, f"{n.name} had not let go when reign {reign} was given")

@@ -48,8 +48,8 @@ def a_standby_without_the_end_of_an_orderly_stop_waits_for_the_primary(run):
     insert(n1, 20)
     n1.stop_agent()
     n2.start()
-    wait_status(lab, "that the last primary is known to have had")
-    wait_status(lab, f"At risk in a switchover: what only {n1.name} has")
+    wait_status(lab, "of WAL that the old primary wrote")
+    wait_status(lab, f"At risk in a switchover: commits on {n1.name} that no standby")
     n1.start()
     check_rows(lab.wait_healthy(), 20)
 
@@ -65,7 +65,7 @@ def a_switchover_typed_beside_a_serving_primary_gives_up_nothing(run):
     insert(n1, 20)
     lab.hactl("--url", f"{lab.hactl_scheme}://{n2.ip}:8008,{lab.hactl_scheme}://{n1.ip}:8008",
               "switchover", n2.ip, "--timeout", "2")
-    wait_status(lab, "nobody has agreed")
+    wait_status(lab, "without your confirmation")
     lab.heal()
     check_rows(lab.wait_primary(n2), 20)
 
@@ -147,19 +147,20 @@ def a_plan_names_the_logical_slots_that_are_lost(run):
     n1, n2, _ = lab.nodes
     wait_settled(lab)
     n1.sql("SELECT pg_create_logical_replication_slot('orders', 'pgoutput')")
-    wait_status(lab, "no commit lost; it lacks the logical slots orders")
+    wait_status(lab, "without losing commits; a failover would lose the logical replication slots")
+    wait_status(lab, "slots orders")
     plan = lab.hactl("plan", n2.name).stdout
-    check("At risk: the logical slots orders" in plan, f"the plan says: {plan}")
+    check("At risk: the logical replication slots orders" in plan, f"the plan says: {plan}")
     n1.sql("SELECT pg_drop_replication_slot('orders')")
-    wait_status(lab, "nothing lost")
+    wait_status(lab, "without data loss")
     n1.sql("CREATE DATABASE other")
     n1.exec(labs.PSQL, "-Xh", "/run/postgresql", "-U", "postgres", "other", "-c",
             "CREATE UNLOGGED TABLE cache AS SELECT 1")
-    wait_status(lab, "no commit lost; it lacks the rows of unlogged tables")
+    wait_status(lab, "without losing commits; a failover would lose the rows of unlogged tables")
     plan = lab.hactl("plan", n2.name).stdout
     check("At risk: the rows of unlogged tables" in plan, f"the plan says: {plan}")
     n1.sql("DROP DATABASE other", "CREATE UNLOGGED TABLE empty (i text PRIMARY KEY)")
-    wait_status(lab, "nothing lost")
+    wait_status(lab, "without data loss")
 
 
 @scenario
@@ -176,7 +177,7 @@ def only_a_command_after_the_loss_promotes_a_standby_that_lacks_commits(run):
     n1.power_off()
     n2.start()
     said = wait_status(lab, f"hactl switchover {n2.name}")
-    check(f"what only {n1.name} has" in said, f"the loss is not shown: {said}")
+    check(f"commits on {n1.name} that no standby" in said, f"the loss is not shown: {said}")
     done = lab.hactl("settings", "set", "HA_FAILOVER=auto")
     labs.wait_for(f"the new policy ({done.stderr})",
                   lambda: n2.status()["declaration"]["failover"] == "auto", 60)

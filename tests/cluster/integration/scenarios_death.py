@@ -189,8 +189,8 @@ def a_copy_of_a_machine_does_not_certify_the_original(run):
             "-c", f'mount --bind {run.dir}/lock {lock} && exec "$@"', "sh")
     n1.kill_agent()
     labs.run("flock", lock, "true", timeout=30)
-    refuses(record.replace(boot_id, boot_id[::-1]), "another host or boot", *n1.enter())
-    refuses(record, "another host or boot", "ip", "netns", "exec", f"{lab.prefix}-sw")
+    refuses(record.replace(boot_id, boot_id[::-1]), "another host", *n1.enter())
+    refuses(record, "another host", "ip", "netns", "exec", f"{lab.prefix}-sw")
     n1.exec(*certify)
 
 
@@ -203,7 +203,7 @@ def the_unit_sends_the_certificate_of_a_killed_guardian(run):
     name, *args = re.search(r"^ExecStopPost=-\S+/(\w+ .*)",
                             read(f"{ROOT}/debian/hawser-agent.service"), re.M)[1].split()
     refused = old.exec(program(old, name), *args, check=False)
-    check(refused.returncode == 1 and "still runs" in refused.stderr, "it certifies the living")
+    check(refused.returncode == 1 and "still running" in refused.stderr, "it certifies the living")
     w.wait_acks(labs.boottime_ns(), host=old.ip)
     guardian(old).kill(signal.SIGSTOP)
     old.kill_agent(signal.SIGSTOP)

@@ -58,7 +58,7 @@ def a_restart_with_another_primary_after_the_loss_is_a_consent(run):
     n3.exec("sh", "-c", "test -s /run/hawser/fence/restart && echo another >/run/boot_id && "
             "mount --bind /run/boot_id /proc/sys/kernel/random/boot_id")
     n3.start(PRIMARY_IP=n3.ip)
-    labs.wait_for("the gate to refuse", lambda: "nobody has agreed" in lab.hactl("status").stdout)
+    labs.wait_for("the gate to refuse", lambda: "your confirm" in lab.hactl("status").stdout)
     n2.stop_agent()
     n2.start(PRIMARY_IP=n2.ip)
     labs.wait_for("n2 to take writes", n2.is_writable, 60, saw=lambda: lab.hactl("status").stdout)
@@ -79,7 +79,7 @@ def an_edited_file_is_no_consent_and_a_repeated_declaration_is_one(run):
     for late in "HACTL_CONSENT_UNTIL=1", "HACTL_PLANNED=":
         n2.exec("env", late, *[f"{k}={v}" for k, v in n2.full_env().items()], lab.hactl_path,
                 "declare", n2.ip, "--number", "0")
-    n2.wait_logged("proposing a declaration")
+    n2.wait_logged("proposing the new configuration")
     labs.wait_for("the status to ask for a consent",
                   lambda: "switchover" in lab.hactl("status").stdout)
     labs.holds_for("writes wait", lambda: not lab.writable(), 8)

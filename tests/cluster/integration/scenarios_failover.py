@@ -41,7 +41,7 @@ def switchovers_in_a_row_lose_nothing(run):
     acks, _ = no_two_primaries_and_none_lost(w, lab)
     check(len({a.timeline for a in acks}) == n + 1, "a switchover without a new timeline")
     said = "".join(node.log_text()[at:] for node, at in before.items())
-    check("without being the current holder" not in said, "a standby was started to be killed")
+    check("is not the cluster's current primary" not in said, "a standby was started to be killed")
     check(said.count("LOG:  starting PostgreSQL") <= n + said.count("switchover canceled"),
           "a server was started in vain")
     run.note(f"{n} switchovers, {len(acks)} acknowledged, outage ms "
@@ -251,7 +251,7 @@ def the_status_says_how_to_have_a_primary_again(run):
     server = second.postmaster()  # a checkpoint without that file ends it, too
     os.rename(control, f"{control}.away")
     server.kill()
-    run.note(type_what_status_says(lab, ["No primary", second.name, "cannot be read", "\nType: "]))
+    run.note(type_what_status_says(lab, ["No primary", second.name, "cannot be read", "\nRun: "]))
     third = lab.wait_primary()
     check(third is not second, "the role did not move")
     w.wait_acks(labs.boottime_ns())

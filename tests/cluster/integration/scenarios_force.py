@@ -19,8 +19,8 @@ def the_last_of_three_is_forced(run):
     n1.power_off()
     n2.kill_agent(labs.signal.SIGSTOP)  # alive, and silent
     labs.wait_for("n3 to be without a leader", lambda: n3.status()["raft"]["leader"] is None)
-    for words, why in ((["--dead", "n1"], "does not answer and is not named dead"),
-                       (["--dead", "n1,n2,n3"], "named dead, but")):
+    for words, why in ((["--dead", "n1"], "does not respond; start it, or list it"),
+                       (["--dead", "n1,n2,n3"], "listed in --dead, but")):
         no = lab.hactl("failover", "n3", "--force", *words)
         check(no.returncode == 4 and why in no.stderr, f"{words}: {no.returncode} {no.stderr}")
     check(lab.hactl("failover", "n3").returncode == 2, "failover without --force is no usage error")

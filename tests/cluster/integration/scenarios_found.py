@@ -21,10 +21,10 @@ def cluster_ids(lab):
 
 def waits_alone(node):
     """It has looked around, and goes on waiting; it founds nothing."""
-    labs.wait_for(f"{node.name} to look around", lambda: "1 of 3 members are here" in
-                  node.log_text() or "founding a cluster" in node.log_text())
+    labs.wait_for(f"{node.name} to look around", lambda: "1 of 3 members are running" in
+                  node.log_text() or "creating a new cluster" in node.log_text())
     labs.let_pass(3)
-    check("founding a cluster" not in node.log_text(), f"{node.name}, alone, founds a cluster")
+    check("creating a new cluster" not in node.log_text(), f"{node.name}, alone, founds a cluster")
     check(not os.path.exists(node.pgdata), f"{node.name}, alone, has made data")
 
 
@@ -191,7 +191,7 @@ def no_empty_cluster_is_founded_beside_data(run):
         "outside PGDATA" in line and ("/18/docker" in line or "/copy" in line)
         for line in lab.hactl("status").stdout.splitlines()))
     for path in (theirs, other):
-        check(f"{path} is a data directory" in n1.log_text(), f"the log does not name {path}")
+        check(f"data directory at {path}," in n1.log_text(), f"the log does not name {path}")
     check(not any(os.path.exists(n.pgdata) for n in lab.nodes), "a database was made")
 
     n1.stop_agent()

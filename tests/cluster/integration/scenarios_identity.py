@@ -78,7 +78,7 @@ def a_cloned_machine_changes_nothing(run):
             labs.run("cp", "-a", f"{victim.dir}/data", n4.dir, check=False)  # files come and go
             n4.env.clear()
             n4.start()
-            n4.wait_logged(f"HA_STATE_DIR is that of {victim.ip}, and this is {n4.ip}")
+            n4.wait_logged(f"to the address {victim.ip}, but this node's address is {n4.ip}")
             labs.wait_for("the copy to wait", lambda: n4.metric("hawser_awaits_move") == 1)
             check(not n4.postmaster(check=False), f"the copy of {victim.name} runs a server")
             n4.power_off()
@@ -107,7 +107,7 @@ def an_address_is_taken_over_by_another_cluster(run):
         n3.wait_logged(f"{n3.ip} refuses an agent that is no member of its cluster; it claims")
         n1.wait_logged(f"cannot connect to {n3.ip}: handshake: ")
         said = lab.hactl("status").stdout
-        check("NOT READY" in said and "n3 does not answer" in said, f"hactl status: {said}")
+        check("NOT READY" in said and "n3 does not respond" in said, f"hactl status: {said}")
         n3.sql("INSERT INTO theirs VALUES (1)")
         check(n1.status()["leader"] == n1.ip, "the stranger is taken for the primary")
         n3.power_off()

@@ -69,4 +69,4 @@ def a_container_that_lacks_what_the_agent_needs(run):
     n1 = lab.nodes[0]
     n1.program = lambda: ["setpriv", "--bounding-set=-kill,-setuid", lab.haagent]
     with tempfile.TemporaryDirectory(dir="/var/tmp") as disk:
-        refuses(lab, n1, ["KILL, SETUID", "cap_add", "lies on a disk"], HA_RUN_DIR=f"{disk}/run")
+        refuses(lab, n1, ["KILL, SETUID", "cap_add", "is on a disk"], HA_RUN_DIR=f"{disk}/run")

@@ -49,7 +49,7 @@ def a_lapse_cuts_the_clients_and_keeps_the_server(run):
         check(is_cut(client), "a client that waits is not cut")
         other.kill(signal.SIGCONT)
         refusal = connect(lab, [n1]).stderr
-        check("lease as the primary has expired" in refusal, f"a new client hears: {refusal}")
+        check("as the primary) has expired" in refusal, f"a new client hears: {refusal}")
         at = labs.boottime_ns()
         n1.kill_agent(signal.SIGCONT)
         took.append((min(a.received for a in w.wait_acks(at, host=n1.ip)) - at) // 1_000_000)

@@ -24,7 +24,7 @@ def members_come_and_go_by_declaration(run):
     w.wait_acks(labs.boottime_ns())
     redeploy(lab, lab.nodes)
     wait_members(lab, lab.nodes)
-    check("requesting to rejoin" in n4.log_text(), "n4 did not find out that it was removed")
+    check("asking to join again" in n4.log_text(), "n4 did not find out that it was removed")
     check(lab.wait_primary() is n1, "a change of members moved the declared primary")
     w.wait_acks(labs.boottime_ns())
     no_two_primaries_and_none_lost(w, lab)
@@ -89,11 +89,11 @@ def hactl_adds_replaces_and_removes_members_and_restarts_no_other(run):
     redeploy(lab, [n1, n2])
     wait_members(lab, [n1, n2])
     before = started(n1, n2)
-    for words, wanted in ((["add", n2.ip], "is listed already"), (["add", "db9"], "not an IP"),
+    for words, wanted in ((["add", n2.ip], "is already in"), (["add", "db9"], "not an IP"),
                           (["add", n2.ip, "witness"], "cannot change between witness and"),
                           (["remove", n1.name], "is the primary"),
                           (["remove", n4.ip], "not a member"),
-                          (["replace", n2.ip, n1.ip], "is listed already")):
+                          (["replace", n2.ip, n1.ip], "is already in")):
         check(wanted in members_by_hactl(lab, *words, status=4), f"{words} does not say {wanted}")
 
     start_as_told(n3, members_by_hactl(lab, "add", n3.ip))
@@ -102,11 +102,11 @@ def hactl_adds_replaces_and_removes_members_and_restarts_no_other(run):
     labs.wait_for("n3 to be missed", lambda: all(
         not m["is_fresh"] for n in (n1, n2) for m in n.status()["members"]
         if m["address"] == n3.ip))
-    check("is needed" in members_by_hactl(lab, "remove", n2.name, status=4), "the wrong one goes")
+    check("no majority" in members_by_hactl(lab, "remove", n2.name, status=4), "the wrong one goes")
     said = members_by_hactl(lab, "replace", n3.name, n4.ip)
-    check(f"{n3.ip} keeps its data" in said and "rotate them" in said, said)
+    check(f"{n3.ip} still has a copy" in said and "rotate the secrets" in said, said)
     labs.wait_for("the status to miss n4", lambda: (
-        f"Warning: {n4.ip}: it is declared, and has not joined" in lab.hactl("status").stdout))
+        f"Warning: {n4.ip}: this machine is in the list of members" in lab.hactl("status").stdout))
     start_as_told(n4, said)
     wait_members(lab, [n1, n2, n4])
     members_by_hactl(lab, "add", n4.name, "reader", "--wait")
@@ -141,7 +141,7 @@ def the_status_says_how_a_reader_that_hactl_added_takes_over(run):
     n1.sql("CREATE TABLE kept AS SELECT 7 AS n")
     labs.wait_for("the reader to have it", lambda: reader.sql("TABLE kept", check=False) == "7", 60)
     n1.power_off()
-    run.note(type_what_status_says(lab, ["At risk with the reader", "members add", "switchover"]))
+    run.note(type_what_status_says(lab, ["At risk if the reader", "members add", "switchover"]))
     lab.wait_primary(reader)
     check(reader.sql("UPDATE kept SET n = n + 1 RETURNING n").startswith("8"), "a row is lost")
 
@@ -170,10 +170,10 @@ def new_nodes_that_are_a_majority_found_no_cluster(run):
     wait_members(lab, lab.nodes)
     check(started(n1) == before, "the primary has restarted")
     new[1].power_off()
-    labs.wait_for("it to be missed", lambda: "does not answer" in lab.hactl("status").stdout)
+    labs.wait_for("it to be missed", lambda: "is unreachable" in lab.hactl("status").stdout)
     job(f"{n1.ip} {new[1].ip}")
     labs.wait_for("the status to say that a needed one is to leave", lambda: (
-        f"Warning: {new[0].name}: it is no longer declared" in lab.hactl("status").stdout))
+        f"Warning: {new[0].name}: this member was removed from" in lab.hactl("status").stdout))
     members_by_hactl(lab, "add", new[0].name)
     new[1].start()
     wait_members(lab, lab.nodes)

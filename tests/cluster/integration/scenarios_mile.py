@@ -73,7 +73,7 @@ def a_killed_postmaster_loses_nothing(run):
     lab = run.cluster(failover="auto", is_new=False, env={**ENV, "POSTGRESQL_CONF": (
         f"archive_mode=on|archive_command=test ! -e {archive}/down && cp %p {archive}/%f")})
     said = lab.hactl("guarantee").stdout
-    check("unless only the primary's PostgreSQL dies;" in said and "may lose" in said, said)
+    check("unless only the PostgreSQL process crashes" in said and "may lose" in said, said)
     for _ in range(2):  # the second one has made no checkpoint of its own timeline
         labs.write_private(f"{archive}/down", "")
         lag = Lag(lab)
@@ -84,7 +84,7 @@ def a_killed_postmaster_loses_nothing(run):
             f"{archive}/{name}"), 90)
         check(not lag.was_rebuilt(), "the old primary was rebuilt")
     check(not any("archive_hole" in n.log_text() for n in lab.nodes), "the archive has a hole")
-    wait_said(lab, "history", "bytes carried, 0 left behind")
+    wait_said(lab, "history", "bytes copied, 0 bytes not copied")
 
 
 @only_full

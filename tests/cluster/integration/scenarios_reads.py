@@ -242,13 +242,13 @@ def a_standby_that_cannot_be_fresh_refuses_and_comes_back(run):
 
         last_value(reader, ["BEGIN", READ])
         n1.sql("ALTER TABLE t ADD w int")
-        refuses(reader, READ, "replay waits for a transaction")
+        refuses(reader, READ, "your own transaction blocks")
         reader.value("ROLLBACK")
         is_back()
 
         lab.cut(n3)
         write(n1)
-        refuses(reader, READ, "no primary with a lease answers")
+        refuses(reader, READ, "cannot reach a working primary")
         wait_state(n3, "refused")
         lab.heal()
         is_back()
@@ -322,11 +322,11 @@ def fresh_reads_spare_bystanders_and_the_primary(run):
     n3.stop_agent()
     n3.exec("mount", "--bind", *server_without_recv(pathlib.Path(lab.dir, "postgres")))
     n3.start()
-    n3.wait_logged("does not let a read wait")
+    n3.wait_logged("cannot make a read wait")
     check(state_of(n3) == "refused" and n3.http("/replica")[0] == 503, "gateways keep it")
     check(n3.metric("hawser_fresh_reads_failing") == 1, "no metric says so")
     with session(n3) as reader:
-        refuses(reader, READ, "does not let a read wait")
+        refuses(reader, READ, "cannot make a read wait")
 
 
 @scenario
@@ -341,7 +341,7 @@ def a_deposed_primary_makes_no_standby_look_fresh(run):
             lab.cut(n, [n2, *witnesses])
         lab.wait_primary(n2)
         value = labs.wait_for("a write", lambda: write(n2))
-        refuses(reader, READ, "no primary with a lease answers")
+        refuses(reader, READ, "cannot reach a working primary")
         lab.heal()
 
     def read():
@@ -410,4 +410,4 @@ def fresh_reads_are_turned_on_while_sessions_are_open(run):
     check(f"{n3.ip} is delayed" in n3.status()["standby_reads"]["guarantee"], "it does not say so")
     with session(n3) as reader:
         reader.value("SET hawser.standby_reads = fresh")
-        check("not in force" in "".join(reader.query(READ).notices), "it is silently stale")
+        check("not enabled" in "".join(reader.query(READ).notices), "it is silently stale")

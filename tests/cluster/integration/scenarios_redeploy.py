@@ -90,7 +90,7 @@ def an_older_deploy_counter_never_wins(run):
     n1.stop_agent()
     n1.start(PRIMARY_IP=n3.ip, HA_DECLARATION="4")
     labs.wait_for("n1 to say what its environment says",
-                  lambda: "the environment changed" in n1.log_text())
+                  lambda: "the environment variables changed" in n1.log_text())
     lab.wait_healthy()
     labs.holds_for("an older deploy counter moves the primary to nobody",
                    lambda: lab.writable() in ([n2], []), 5)
@@ -100,7 +100,7 @@ def an_older_deploy_counter_never_wins(run):
           f"an older deploy counter is on record: {declaration}")
     lab.hactl("declare", n2.ip, "--number", str(2 ** 63 - 1), check=True)
     said = labs.wait_for("hactl to name the way back", lambda: lab.hactl(
-        "declare", n2.ip, "--number", "7").stdout.partition("type: hactl ")[2])
+        "declare", n2.ip, "--number", "7").stdout.partition("with: hactl ")[2])
     lab.hactl(*said.split(), check=True)
     lab.hactl("declare", n3.ip, "--number", "8", check=True)
     lab.wait_primary(n3)
@@ -160,5 +160,5 @@ def a_new_secret_is_a_new_password(run):
                          env={**os.environ, "PGPASSFILE": f"{secrets}/pgpass.old"})
     check(refused.returncode != 0 and "password" in refused.stderr, refused.stderr)
     labs.wait_for("an agent to say that it changed them", lambda: any(
-        "set the password that the environment has" in n.log_text() for n in lab.nodes), 15)
+        "its password to the configured secret" in n.log_text() for n in lab.nodes), 15)
     check(not any("super' " in n.log_text() for n in lab.nodes), "a password is in a log")

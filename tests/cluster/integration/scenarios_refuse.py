@@ -133,7 +133,7 @@ def a_server_without_the_fence_is_not_promoted(run):
     other = labs.run(f"{labs.BIN}/pg_config", "--pkglibdir").stdout.strip()
     os.symlink(f"{other}/auto_explain.so", f"{place}/ha_fence_{labs.PG_MAJOR}.so")
     n1.start(HA_LIB_DIR=place)
-    text = f"ha_fence_{labs.PG_MAJOR}.so is no ha_fence"
+    text = f"ha_fence_{labs.PG_MAJOR}.so is not the module ha_fence"
     labs.wait_for("the refusal to be told", lambda: text in n1.log_text(), 60)
     check(not n1.is_writable(), "a server without the fence was promoted")
     n1.stop_agent()
@@ -159,7 +159,7 @@ def another_clusters_data(run):
     os.rename(f"{lab.dir}/foreign", n3.pgdata)
     with open(f"{n3.pgdata}/global/pg_control", "rb") as f:
         before = f.read()
-    refuses(lab, n3, ["PGDATA", "system", "nothing was touched"])
+    refuses(lab, n3, ["PGDATA", "system", "Nothing was changed"])
     with open(f"{n3.pgdata}/global/pg_control", "rb") as f:
         check(f.read() == before, "the foreign data were touched")
     check(lab.wait_primary() is lab.nodes[0], "the cluster was disturbed")
@@ -193,11 +193,11 @@ def unusable_data_directories(run):
     refuses(lab, n1, ["PGDATA", "chown"])
     labs.run("chown", "-R", "postgres", n1.pgdata)
     os.chmod(n1.pgdata, 0o500)
-    refuses(lab, n1, ["PGDATA", "cannot be written", "chmod"])
+    refuses(lab, n1, ["PGDATA", "is not writable", "chmod"])
     os.chmod(n1.pgdata, 0o700)
     n1.exec("mount", "--bind", n1.pgdata, n1.pgdata)
     n1.exec("mount", "-o", "remount,bind,ro", n1.pgdata)
-    refuses(lab, n1, ["PGDATA", "cannot be written", "mount"])
+    refuses(lab, n1, ["PGDATA", "is not writable", "Mount"])
     n1.exec("umount", n1.pgdata)
     n1.start()
     lab.wait_primary(n1)

@@ -7,7 +7,7 @@ from clusters import labs, wait_settled
 from harness import check, only_full, read, scenario
 from scenarios_refuse import refuses
 
-AWAITS = "waits for cluster"
+AWAITS = "waiting to join its existing cluster"
 
 
 def boot_without_volumes(lab, nodes, **env):

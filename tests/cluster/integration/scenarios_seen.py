@@ -34,7 +34,7 @@ def a_subscription_confirms_only_what_a_standby_has(run):
         check(primary.sql(confirmed) == "f", "the publisher was told of a row that no standby has")
         primary.exec("nft", "delete table inet lag")
         wait_for("the row", lambda n=n: primary.sql("SELECT max(n) FROM t") == str(n))
-    wait_guarantee(lab, "no acknowledged write is lost")
+    wait_guarantee(lab, "every commit is stored on")
 
 
 def cut_standbys(lab, primary):
@@ -111,4 +111,4 @@ def a_session_with_remote_apply_outlasts_standbys_that_do_not_replay(run):
     check(primary.sql("SET synchronous_commit = remote_apply", "INSERT INTO pay VALUES (1)",
                       "SELECT count(*) FROM pay") == "1", "the session cannot write")
     startup.kill(signal.SIGCONT)
-    wait_guarantee(lab, "no acknowledged write is lost")
+    wait_guarantee(lab, "every commit is stored on")

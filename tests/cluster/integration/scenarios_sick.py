@@ -148,7 +148,7 @@ def hung_under_declared_is_an_alarm(run):
         "status").stdout, 15)
     told = (labs.boottime_ns() - at) / 1e6
     text = explain(lab, n1)
-    check("SICK" in text and "declared" in text, f"hactl explain does not tell: {text}")
+    check("UNHEALTHY" in text and "declared" in text, f"hactl explain does not tell: {text}")
     n1.wait_logged("sick")
     labs.let_pass(2 * SICK_MS / 1000)
     check("reign=2" not in n1.log_text(), "something moved")
@@ -187,7 +187,7 @@ def a_full_tablespace_and_a_wraparound_are_named(run):
               f"cd {node.pgdata}; mv {table} away; truncate -s 256k pg_xact/{xid >> 20:04X}; "
               f"{labs.BIN}/pg_resetwal -x {xid} .")
     node.start()
-    says("refuses writes to avoid transaction ID wraparound")
+    says("refuses writes to prevent transaction ID wraparound")
     node.exec("mv", f"{node.pgdata}/away", f"{node.pgdata}/{table}")
     node.sql("VACUUM", seconds=120)  # as rule 721 says; autovacuum does the other databases
     labs.wait_for("the alarm to end", lambda: node.metric("hawser_waits_for_operator") == 0, 120)
@@ -208,7 +208,7 @@ def disk_fills(run, leave_mb):
     gap = labs.outage_ms(w.acks(), at, within_s=took / 1000 + 1)
     check("PANIC" not in n1.log_text(), "PostgreSQL came to its PANIC")
     wait_said(lab, "history", "switchover")
-    n1.wait_logged("removing the ballast file")
+    n1.wait_logged("deleting the ballast file")
     n1.exec("rm", "-f", f"{n1.dir}/data/foreign")  # a standby, too, needs room
     lab.wait_healthy()
     acks, _ = no_two_primaries_and_none_lost(w, lab)
@@ -239,13 +239,13 @@ def disk_low_under_declared_is_an_alarm(run):
     wait_settled(lab)
     wait_ballast(n1)  # or it takes the room that was measured as free
     fill(n1, 40)
-    wait_said(lab, "status", "Tables take no more rows, because the disk of n1")
+    wait_said(lab, "status", "statements that add rows, because the disk of n1")
 
     def with_consequences():
         return lab.hactl("status", "--verbose").stdout
     labs.wait_for("the alarm", lambda: "Sick: n1: disk low" in with_consequences(), 15,
                   saw=with_consequences)
-    check("SICK" in explain(lab, n1), "hactl explain does not tell")
+    check("UNHEALTHY" in explain(lab, n1), "hactl explain does not tell")
     check(lab.wait_primary() is n1, "the role moved")
     n1.exec("rm", "-f", f"{n1.dir}/data/foreign")
     labs.wait_for("the alarm to end", lambda: "Sick:" not in with_consequences(), 15)
@@ -260,7 +260,7 @@ def data_directory_vanishes(run):
     at = labs.boottime_ns()
     os.rename(n1.pgdata, f"{n1.dir}/data/moved")
     took = took_over(w, at, n1)
-    n1.wait_logged("data directory is gone", "PostgreSQL ended")
+    n1.wait_logged("data directory is gone", "PostgreSQL exited")
     lab.wait_healthy()
     no_two_primaries_and_none_lost(w, lab)
     run.note(f"another one serves after {took:.0f} ms")

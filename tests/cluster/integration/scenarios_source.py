@@ -75,9 +75,9 @@ def a_clone_has_one_version_and_make_release_refuses_early(run):
         done = labs.run("tools/make-release", *words, cwd=clone, check=False, timeout=120,
                         env={**os.environ, "DOCKER_HOST": f"unix://{run.dir}/no-engine"})
         check(done.returncode == 1 and text in done.stderr, f"{words}: {done.stderr}")
-    refuses("allowed: images or packages", "image")
-    refuses("allowed: images or packages", "packages", "--no-cache")
-    refuses("type: tools/make-release packages")
+    refuses("Specify images or packages", "image")
+    refuses("Specify images or packages", "packages", "--no-cache")
+    refuses("run: tools/make-release packages")
     check(not os.listdir(f"{clone}/build-release"), "a failed run has left files")
     labs.run("rm", "-rf", f"{clone}/.git")
-    refuses("this is no clone")
+    refuses("is not a Git clone")

@@ -63,7 +63,7 @@ def restart_and_reload_in_place(run):
     w = run.writers(lab)
     n1, n2, _ = lab.nodes
     plan = lab.hactl("plan", f"PRIMARY={n2.ip}")
-    check(plan.returncode == 0 and "makes a checkpoint" in plan.stdout, f"hactl plan: {plan}")
+    check(plan.returncode == 0 and "runs a checkpoint" in plan.stdout, f"hactl plan: {plan}")
     gaps = []
     for n in (n2, n1):
         before = n.sql("SELECT pg_postmaster_start_time()")

@@ -39,8 +39,8 @@ def one_member_grows_to_three_and_shrinks_to_one(run):
     wait_members(lab, [n1, n2, n3])
 
     said = members_by_hactl(lab, "replace", n3.name, never.ip, "--wait", "--timeout", "3", status=1)
-    check("has not joined; the change goes on" in said, said)
-    wait_status(lab, f"{n3.name}: it is no longer declared, and stays until")
+    check("has not joined yet. The change continues" in said, said)
+    wait_status(lab, f"{n3.name}: this member was removed from the list")
     wait_settled(lab)
     members_by_hactl(lab, "cancel", "--wait")
     wait_members(lab, [n1, n2, n3])
@@ -52,20 +52,21 @@ def one_member_grows_to_three_and_shrinks_to_one(run):
     check(n1.sql("TABLE kept") == "7", "n1 has founded another cluster")
 
     seen = seen_by_deployment(lab, [n2, n3])
-    check(f"loss=Lost with {n1.name}: a copy of the data; 2 will be left" in seen, seen)
+    check(f"loss=Without {n1.name}, the number of copies of your data drops to 2" in seen, seen)
     said = members_by_hactl(lab, "remove", n1.name, "--wait")  # it runs on, and is asked first
-    check("a copy of the data; 2 will be left" in said and "the failover" in said, said)
+    check("your data drops to 2" in said and "failover will not be possible" in said, said)
     last = n3 if primary is n2 else n2
     wipe(last)
     last.start()
     command = f"recover {primary.ip} --dead {last.ip}"
-    wait_status(lab, "it has lost its state directory")
+    wait_status(lab, "has lost its state directory")
     check(any(command in d["do"] for d in primary.drift()), primary.drift())
-    check("nothing was sent" in members_by_hactl(lab, "remove", last.name, status=3), "it was sent")
+    check("was not sent" in members_by_hactl(lab, "remove", last.name, status=3), "it was sent")
     labs.wait_for(command, lambda: lab.hactl(*command.split()).returncode == 0)
     wait_members(lab, [primary, last])
 
-    check("synchronous commits" in members_by_hactl(lab, "remove", last.name, "--wait"), "unsaid")
+    said = members_by_hactl(lab, "remove", last.name, "--wait")
+    check("synchronous replication" in said, said)
     last.power_off()
     check(lab.hactl("pause").returncode == 0, "the last member is no majority")
     primary.sql("INSERT INTO kept VALUES (8)")

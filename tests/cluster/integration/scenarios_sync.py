@@ -92,7 +92,7 @@ def sync_on_falls_back_says_so_and_comes_back(run):
     n2.start()
     lab.wait_healthy()
     wait_commits(lab, "held")
-    wait_said(lab, "guarantee", "no acknowledged write is lost")
+    wait_said(lab, "guarantee", "every commit is stored on")
     w.wait_acks(labs.boottime_ns())
     no_two_primaries_and_none_lost(w, lab)
 
@@ -208,8 +208,8 @@ def a_changed_rule_of_commits_is_put_back_and_the_guarantee_withdrawn(run):
         labs.wait_for("a commit", lambda: n1.sql("INSERT INTO t VALUES (1) RETURNING i",
                                                  check=False))
         wait_commits(lab, "held")
-    n1.wait_logged("the guarantee does not hold")
-    wait_said(lab, "guarantee", "no acknowledged write is lost")
+    n1.wait_logged("a failover could lose")
+    wait_said(lab, "guarantee", "every commit is stored on")
 
     alter_system(lab, n1, "SET synchronous_commit = 'local'")  # anybody's choice: left, but said
     wait_commits(lab, "overridden")
@@ -247,7 +247,7 @@ def foreign_standby_names_cost_no_promised_write(run):
         check(n1.sql("INSERT INTO t VALUES (1) RETURNING i", check=False) is None,
               f"with '{names}' a commit was acknowledged that {absent.name} does not have")
     n1.kill_agent(signal.SIGCONT)
-    n1.wait_logged("the standbys that the cluster relies on have not confirmed")
+    n1.wait_logged("the required synchronous standbys have not confirmed")
     for n in n2, n3:
         n.process("walreceiver").kill(signal.SIGCONT)
     labs.wait_for("a commit", lambda: n1.sql("INSERT INTO t VALUES (2) RETURNING i", check=False),

@@ -8,7 +8,7 @@ from harness import ROOT, only_full, scenario
 from scenarios_refuse import refuses
 
 MODULE = f"ha_fence_{labs.PG_MAJOR}.so"
-BOTH = ["version 2 (", "version 3 (", "from one release"]
+BOTH = ["version 2 (", "version 3 (", "from the same release"]
 
 
 def installed(run, lab):

@@ -169,7 +169,7 @@ def a_connected_standby_holds_back_a_failover_slot_within_its_bound(run):
     receiver.kill(signal.SIGSTOP)
     write_segments(n1, 7)
     wait_for("the status to blame the standby", lambda: (
-        f"waits for the standby {n3.name}" in lab.hactl("status").stdout), 120, every=1,
+        f"waiting for the standby {n3.name}" in lab.hactl("status").stdout), 120, every=1,
         saw=lambda: lab.hactl("status").stdout)
     write_segments(n1, 4)
     wait_for("decoding to go on without the standby", lambda: not is_awaited())

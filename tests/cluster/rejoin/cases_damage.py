@@ -140,7 +140,7 @@ def a_damaged_primary_hands_over_under_auto_until_all_are_damaged(run):
 
     lab.wait_healthy()
     wait_damage(second, 1)
-    wait_status(lab, f"Damaged: {first.name}: .*no member is sound.*Damaged: {second.name}")
+    wait_status(lab, f"Damaged: {first.name}: .*to have intact data.*Damaged: {second.name}")
     done = lab.hactl("reinit", first.name)
     check(done.returncode != 0 and "damaged" in done.stdout + done.stderr, f"{done}")
     wait_for("reads of the standby", lambda: first.http("/replica")[0] == 200)
@@ -163,7 +163,7 @@ def a_damaged_primary_is_not_copied_and_the_offered_commands_repair_it(run):
     check(clusters.wait_settled(lab) is primary, "the primary has moved by itself")
     check(count(other) == str(ROWS), "the copy lacks rows")
 
-    offer = wait_status(lab, r"type: hactl (switchover \w+), and then: hactl (reinit \w+)")
+    offer = wait_status(lab, r"run `hactl (switchover \w+)`, and then run: hactl (reinit \w+)")
     hactl(lab, *offer[1].split())
     clusters.wait_settled(lab)
     hactl(lab, *offer[2].split())
@@ -222,7 +222,7 @@ def each_kind_of_damage_is_confirmed_and_ends_when_the_data_read_well(run):
         place = (f"{node.pgdata}/base/{oid}/pg_filenode.map", 16)
         before = overwrite(*place, b"\xa5" * 8)
         stumble(node, "SELECT 1", database=name)
-        wait_status(lab, f"database {name} cannot be entered")
+        wait_status(lab, f"cannot connect to database {name}")
         overwrite(*place, before)
         wait_damage(node, 0)
 
@@ -267,9 +267,9 @@ def a_switchover_to_a_damaged_member_needs_force_and_then_lasts(run):
     empty_buffers(lab, damaged)
     rot(damaged, "orders")
     stumble(damaged, "SELECT count(*) FROM orders")
-    wait_status(lab, f"commits depend on it.*hactl reinit {damaged.name}")
+    wait_status(lab, f"Commits depend on this standby.*hactl reinit {damaged.name}")
     plan = lab.hactl("plan", damaged.name)
-    check("successor's damaged data" in " ".join(plan.stdout.split()), f"{plan}")
+    check("read damaged data" in " ".join(plan.stdout.split()), f"{plan}")
     done = lab.hactl("switchover", damaged.name)
     check(done.returncode == 4 and "--force" in done.stderr, f"{done}")
     hactl(lab, "switchover", damaged.name, "--force")

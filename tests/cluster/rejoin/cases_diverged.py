@@ -86,7 +86,7 @@ def lost_commits_are_counted_shown_and_kept_until_they_are_discarded(run):
                     case["fork_lsn"], check=False).stdout
     check(dump.count("desc: INSERT") >= 9, f"the kept WAL lacks rows: {dump[-2000:]}")
     wait_for("the event", lambda: f"diverged show {case['id']}" in hactl(lab, "events"))
-    check("needs HA_DIVERGED=data" in hactl(lab, "diverged", "open", case["id"], status=4), "open")
+    check("with HA_DIVERGED=data" in hactl(lab, "diverged", "open", case["id"], status=4), "open")
 
     old.power_off()
     old.start()
@@ -94,18 +94,18 @@ def lost_commits_are_counted_shown_and_kept_until_they_are_discarded(run):
     for verb in "status", "doctor":
         wait_for(f"hactl {verb} to say it",
                  lambda: "keeps 8 commits" in hactl(lab, verb, status=None))
-    check("client was told of any is not known" in hactl(lab, "status", status=None), "a promise")
+    check("clients may have received" in hactl(lab, "status", status=None), "a promise")
     check(old.metric("hawser_diverged_commits") == 8, "the metric does not show it")
     check(old.http("/hawser/diverged")[0] == 401, "anybody may list the cases")
-    check("no member has a case" in hactl(lab, "diverged", "discard", "../state", status=4), "id")
+    check("no member has saved" in hactl(lab, "diverged", "discard", "../state", status=4), "id")
     hactl(lab, "diverged", "discard", case["id"])
     check(not os.path.exists(shown["directory"]), "its files are still there")
     wait_for("no drift", lambda: not old.drift())
 
     log = Since(old)
     hactl(lab, "reinit", old.name, "--wait", "--force")
-    log.wait("no commit that the cluster lacks")
-    check("No member keeps" in hactl(lab, "diverged"), "a discarded case has come back")
+    log.wait("no commits that the cluster is missing")
+    check("No member has saved" in hactl(lab, "diverged"), "a discarded case has come back")
 
 
 @scenario
@@ -120,8 +120,8 @@ def without_room_no_data_are_replaced_until_an_operator_decides(run):
         log, begun = Since(old), len(old.log_text())
         old.start()
         case = wait_case(lab, node=old.name, commits=3, is_saved=False)
-        log.wait(f"clone: refused: HA_DIVERGED_MAX is below .* diverged discard {case['id']}")
-        check("cannot save all of" in hactl(lab, "status", status=None), "the status is silent")
+        log.wait(f"clone: refused: .*HA_DIVERGED_MAX to be .* diverged discard {case['id']}")
+        check("cannot completely save" in hactl(lab, "status", status=None), "the status is silent")
         check(old.metric("hawser_diverged_unsaved") == 1, "the metric does not show it")
         check(not log.said("ev=clone copying from|ev=swap moving"), "its data were replaced")
         if way_out == "settings":
@@ -147,8 +147,8 @@ def a_full_disk_is_listed_and_a_small_one_keeps_only_wal(run):
     old.start()
     case = wait_case(lab, commits=3, is_saved=False)
     said = hactl(lab, "diverged", "show", case["id"])
-    check("MB free" in said and f"{old.name} waits" in said, said)
-    wait_for("the status to say why", lambda: "MB free" in hactl(lab, "status", status=None))
+    check("MB of free disk" in said and f"{old.name} does not rejoin" in said, said)
+    wait_for("the status to say why", lambda: "MB of free" in hactl(lab, "status", status=None))
     old.exec("rm", f"{place}/.ballast")
     wait_back(lab, old)
     check([(c["is_saved"], c["data_bytes"]) for c in cases(lab)] == [(True, 0)], f"{cases(lab)}")
@@ -180,7 +180,7 @@ def kept_data_can_be_read_and_not_changed(run):
     check("public.early" in said and "public.emptied" in said, f"a table is not named: {said}")
     said = hactl(lab, "diverged", "open", case["id"])
     check(said == hactl(lab, "diverged", "open", case["id"]), "a second open says something else")
-    psql = said.split("type: ")[1].splitlines()[0].split()
+    psql = re.split(r"run on \S+: ", said)[1].splitlines()[0].split()
 
     def ask(sql):
         done = as_postgres(old, *psql, "-XAtc", sql, check=False)
@@ -207,7 +207,7 @@ def kept_data_open_whatever_slots_they_have(run):
     old.start()
     wait_back(lab, old)
     said = hactl(lab, "diverged", "open", wait_case(lab, is_saved=True)["id"])
-    psql = said.split("type: ")[1].splitlines()[0].split()
+    psql = re.split(r"run on \S+: ", said)[1].splitlines()[0].split()
     kept = as_postgres(old, *psql, "-XAtc", 'SELECT count(*) FROM "Or ders"').stdout.strip()
     check(kept == "3", f"the kept rows: {kept}")
 
@@ -259,10 +259,10 @@ def commits_of_a_standby_that_ran_as_a_primary_by_hand_are_kept(run):
         shutil.copy(path, place)
     log = Since(standby)
     standby.start(HA_LIB_DIR=place)
-    wait_for("the status to name habackup", lambda: "install habackup" in hactl(
+    wait_for("the status to name habackup", lambda: "habackup is not installed" in hactl(
         lab, "status", status=None), 60, every=0.3, saw=lambda: hactl(lab, "status", status=None))
     check(not log.said("ev=clone copying from|ev=swap moving"), "its data were replaced")
-    check(not log.said("is being recorded"), "a rebuild that cannot begin was put on record")
+    check(not log.said("is about to start"), "a rebuild that cannot begin was put on record")
     standby.stop_agent()
     standby.start(HA_LIB_DIR=None)
     wait_back(lab, standby)

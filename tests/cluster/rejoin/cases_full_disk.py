@@ -18,8 +18,8 @@ def cluster(run, nodes=1, small=0, settings=""):
 
 
 def wait_given_up(lab, node, name):
-    for verb, text in (("events", f"{node.name} has given up the replication slots {name}"),
-                       ("status", "to save its disk")):
+    for verb, text in (("events", f"{node.name} has dropped these replication slots: {name}"),
+                       ("status", "was about to fill the disk")):
         wait_for(f"hactl {verb} to say so", lambda v=verb, t=text: t in lab.hactl(v).stdout,
                  every=0.3, saw=lambda v=verb: lab.hactl(v).stdout)
     check(node.metric("hawser_slots_lost") == 1, "the metric does not count one slot")
@@ -96,7 +96,7 @@ def a_standby_gives_up_its_copy_and_the_primary_a_slot_that_is_in_use(run):
     lab.hactl("hba", "add", f"hostssl replication {lab.user} all scram-sha-256", check=True)
     n1.sql("SELECT pg_create_physical_replication_slot('stuck', true)")
     os.mkdir(f"{lab.dir}/received")
-    n1.wait_logged("lines are in force")
+    n1.wait_logged("applied the new pg_hba.conf")
     labs.let_pass(1)  # the reload reaches the postmaster
     consumer = lab.client_popen(
         f"{labs.BIN}/pg_receivewal", "-S", "stuck", "-D", f"{lab.dir}/received",

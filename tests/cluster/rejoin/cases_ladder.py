@@ -68,7 +68,7 @@ def a_rewind_that_is_killed_in_the_middle(run):
     stall_after(old, new, 8)
     log = Since(old)
     old.start()
-    log.wait(r"moving what is in .* to .*\.old/data", 120)
+    log.wait(r"moving the contents of .* to .*\.old/data", 120)
     rewind = labs.wait_for("pg_rewind to start", lambda: process(old, "pg_rewind", ".old/data"))
     labs.wait_for("pg_rewind to stand in the middle", lambda: new.sql(
         "SELECT wait_event FROM pg_stat_activity WHERE application_name = 'hawser_copy'"
@@ -147,7 +147,7 @@ def a_source_that_dies_in_the_middle_of_a_copy(run):
           f"progress: {me.get('clone_done_bytes')} at {me.get('clone_bytes_per_second')} B/s")
     new = fail_over(lab, old)
     check(new is lab.nodes[1], "the half-copied member was elected")
-    log.wait(r"clone: .*(pg_basebackup ended|failed)")
+    log.wait(r"clone: .*(pg_basebackup exited|failed)")
     check(not log.said(r"clone: ok"), "a copy without its end counts")
     half.power_off()
     half.start(HA_CLONE_RATE=None)  # what is half is removed, and copied anew
@@ -225,5 +225,5 @@ def the_primary_dies_before_rewound_data_are_consistent(run):
     labs.wait_for("pg_rewind to end", lambda: not rewind.alive())
     new.power_off()
     old.kill_agent(labs.signal.SIGCONT)
-    log.wait(r"it waits for WAL, and another member is the primary now")
+    log.wait(r"it is waiting for WAL from a member that is no longer the primary")
     lab.wait_healthy()

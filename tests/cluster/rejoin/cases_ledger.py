@@ -42,7 +42,7 @@ def a_fork_on_the_same_timeline_and_two_rebuilds_at_once(run):
     labs.wait_for("both to stream", lambda: n2.is_streaming() and n3.is_streaming(), 300)
     spans = []
     for log in logs:
-        log.check_copied(r"it was a primary on a timeline that another member recorded")
+        log.check_copied(r"it ran as a primary on a timeline that belongs to another member")
         check(not log.said("rewind: "), "pg_rewind sees no fork on one timeline: it must not run")
         spans.append(copies(log.text()))
         check(spans[-1], "its log tells no copy")
@@ -67,7 +67,7 @@ def promoted_by_hand(run):
     as_postgres(n2, "/bin/sh", "-c",
                 f"touch {n2.pgdata}/promote && kill -USR1 $(head -1 {n2.pgdata}/postmaster.pid)")
     log.wait(r"left recovery without a lease|the primary's fence")
-    log.wait(r"its timeline is not one of the cluster's")
+    log.wait(r"its timeline is not part of the cluster's history")
     wait_back(lab, n2)
     check(log.said("rewind: ok|clone: ok"), "a hand-made timeline streamed on")
     lab.wait_healthy()

@@ -104,7 +104,7 @@ def a_standby_behind_a_slow_link_does_not_make_its_primary_sick(run):
     logs = [Since(n) for n in lab.nodes if n is not old]
     old.power_off()
     new = lab.wait_successor(old)
-    wait_for("the status to say so", lambda: "segment again" in lab.hactl("status").stdout, 30,
+    wait_for("the status to say so", lambda: "WAL file again" in lab.hactl("status").stdout, 30,
              every=0.5, saw=lambda: lab.hactl("status").stdout)
     new.sql("INSERT INTO bulk VALUES ('')", seconds=120)
     check(not any(log.said("ev=sick") for log in logs), "the primary counted as sick")

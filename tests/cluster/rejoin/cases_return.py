@@ -47,7 +47,7 @@ def a_copy_that_a_person_asks_for(run):
     n1, _, n3 = lab.nodes
     n1.sql("CREATE TABLE kept AS SELECT generate_series(1, 100) AS i")
     done = lab.hactl("reinit", n1.name)
-    check(done.returncode == 4 and "it is the primary" in done.stdout + done.stderr,
+    check(done.returncode == 4 and "is the primary;" in done.stdout + done.stderr,
           f"reinit of the primary: {done.returncode}: {done.stdout}{done.stderr}")
     log = Since(n3)
     wait_idle(n3)
@@ -55,7 +55,7 @@ def a_copy_that_a_person_asks_for(run):
     check(done.returncode == 0, f"hactl reinit: {done.stdout}{done.stderr}")
     log.wait(r"clone: ok", 120)
     wait_back(lab, n3)
-    log.check_copied(r"an operator asked for it")
+    log.check_copied(r"an administrator requested it")
     check(n3.sql("SELECT count(*) FROM kept") == "100", "the copy lacks rows")
     lab.wait_healthy()
     check_same(lab)

@@ -94,7 +94,7 @@ def a_scrub_reads_the_disk_and_leaves_the_cache_alone(run):
           "the scrub has changed the cache")
     check(status == 0 and [n for n in rows if rows[n].get("has_read_cache")] == [in_memory.name],
           f"{rows}")
-    check(f"{in_memory.name} cannot be read past its cache" in lab.hactl("scrub").stdout,
+    check(f"{in_memory.name} does not allow reads that bypass" in lab.hactl("scrub").stdout,
           "hactl does not say that the cache was read")
 
     with open(hot, "rb") as f:
@@ -204,7 +204,7 @@ def a_scrub_says_what_it_cannot_find_and_why_it_gives_up(run):
              "UPDATE pg_database SET datcollate = 'none' WHERE datname = 'shop'")
     status, rows = scrub(lab)
     check(status == 1 and "failure" in rows[node.name], f"{rows}")
-    wait_status(lab, "scrub was given up")
+    wait_status(lab, "could not finish its background check")
     check((node.metric("hawser_scrub_failed"), node.metric(METRIC)) == (1, 0), "the metrics")
 
 
@@ -224,7 +224,7 @@ def a_healing_removes_no_data_to_make_room(run):
     node.exec("truncate", "-s0", "/mnt/data/" + node.sql("SELECT pg_relation_filepath('orders')"))
     hactl(lab, "scrub", "start", node.name)
     node.wait_logged("no room for a copy next to the damaged data", seconds=120)
-    wait_status(lab, f"no room for a second copy.*hactl reinit {node.name}")
+    wait_status(lab, f"not enough disk space for a second copy.*hactl reinit {node.name}")
     wait_for("the old data to serve", lambda: count(node, "items") == str(ROWS))
     wait_for("the copy", lambda: lab.hactl("reinit", node.name).returncode == 0, 120)
     wait_for("the rows", lambda: count(node) == str(ROWS), 120)

@@ -65,8 +65,8 @@ def a_slot_for_failover_is_at_risk_until_the_standby_can_use_its_copy(run):
                "SELECT pg_replication_slot_advance('feed', pg_current_wal_lsn())")
         return copied(n2)
     labs.wait_for("the copy", advance, 90, every=1)
-    wait_risk(n2, "the logical slots plain, whose")
-    wait_risk(n3, "the logical slots plain, feed, whose")
+    wait_risk(n2, "the logical replication slots plain, whose")
+    wait_risk(n3, "the logical replication slots plain, feed, whose")
     done = lab.hactl("declare", n2.ip)
     check(done.returncode == 0, f"hactl declare: {done.stdout}{done.stderr}")
     lab.wait_primary(n2)
@@ -342,7 +342,7 @@ def a_restart_of_the_declared_primary_loses_no_slot_for_failover(run):
     n3.sql("SELECT txid_current()")
     n1.start()
     wait_for("the status to say why the role stays", lambda: (
-        "no usable copy of a slot" in lab.hactl("status").stdout), every=0.3,
+        "not have a usable copy of" in lab.hactl("status").stdout), every=0.3,
         saw=lambda: lab.hactl("status").stdout)
     advance_until(n3, "the role to return", n1.is_writable)
     n1.sql("SELECT pg_replication_slot_advance('feed', pg_current_wal_lsn())")
@@ -367,7 +367,7 @@ def a_logical_slot_outlives_a_restart_of_the_declared_primary(run):
     check(all(n.metric("hawser_slots_lost") == 0 for n in lab.nodes), "a slot is called lost")
     n1.stop_agent()
     wait_for("the status to say what writes wait for", lambda: all(
-        text in lab.hactl("status").stdout for text in ("logical slots", "hactl switchover")),
+        text in lab.hactl("status").stdout for text in ("replication slots", "hactl switchover")),
         every=0.3, saw=lambda: lab.hactl("status").stdout)
     lab.hactl("switchover", n2.ip, check=True)
     check(n2.sql("SELECT count(*) FROM t") == "2", "a row is lost")

@@ -130,7 +130,7 @@ class Shop:
     def is_healed(self, victim):
         """The query is the hint. Replay may have mended the page by chance."""
         lab = self.lab
-        offer = re.search(r"type: hactl ((switchover|reinit) [\w.]*\w)",
+        offer = re.search(r"run: hactl ((switchover|reinit) [\w.]*\w)",
                           " ".join(lab.hactl("status").stdout.split()))
         if offer and (lab.failover == "declared" or len(lab.databases) == 2):
             self.run.note(f"  typed: hactl {offer[1]} -> {lab.hactl(*offer[1].split()).returncode}")

@@ -16,7 +16,7 @@ from wal_ends import SEGMENT, Cell, arrange, draw, has_commit, position, stop_at
 
 INSERT = "INSERT INTO cells VALUES (txid_current()) RETURNING xid"
 SETTINGS = "autovacuum=off|wal_buffers=64kB|wal_writer_delay=10ms|wal_keep_size=32MB"
-DIVERGED = "not in the cluster's history"
+DIVERGED = "missing from the current database"
 
 
 def cluster(run, has_archive=False, awaited=""):

@@ -119,7 +119,7 @@ def old_data_wait_for_the_only_standby_after_a_power_cut(run):
     witness.start()
     wait_for("the verdict on the old data",
              lambda: log.said("ev=wal_lost") or log.said("ev=role_change"))
-    check(log.said("it had reported more"), "the old data go on without the standby's commits")
+    check(log.said("it reported more WAL"), "the old data go on without the standby's commits")
     standby.start()
     wait_all_have(lab, 1000)
     check(not cases(lab), "commits are called diverged")
@@ -388,7 +388,7 @@ def a_fork_that_no_history_file_shows_is_not_rewound(run):
         sql("BEGIN; CREATE TABLE filler AS SELECT generate_series(1, 50000); ROLLBACK")
     log = Since(n1)
     n1.start()
-    log.check_copied("within a timeline")
+    log.check_copied("same timeline")
     wait_all_have(lab, 1000)
     check_kept(lab, n1, 1)
     check_same(lab)
