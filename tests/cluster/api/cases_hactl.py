@@ -210,12 +210,12 @@ def at_a_terminal_a_deed_waits_for_a_yes(run):
         terminal.type("\n", "aborted")
         check(terminal.end() == 1, f"{words}: the exit status after a no")
     terminal = Terminal(lab, lab.hactl_path, "restart", a.name, "--timeout", "0.2")
-    terminal.wait("nobody answered")
+    terminal.wait("no confirmation was entered")
     check(terminal.end() == 1 and state() == before, "something was done without a yes")
     for words, keys in ((["reload", a.name], "y\n"), (["reload", primary.name, "--force"], "")):
         terminal = Terminal(lab, lab.hactl_path, *words)
         terminal.wait("[y/N]" if keys else "")
-        terminal.type(keys, "PostgreSQL has read its settings")
+        terminal.type(keys, "PostgreSQL has reloaded its settings")
         check(terminal.end() == 0, f"{words}: the exit status")
 
 
@@ -258,7 +258,7 @@ def the_status_shows_a_restart_that_waits(run):
     lab = run.shared()
     node = roles(lab)[1]
     function = re.search(r"^note_wait\(\).*?^}$", read("debian/local/hawser-node"), re.M | re.S)[0]
-    line = f"Restart waits: {node.name}: not in service: 192.0.2.13. It follows by itself"
+    line = f"Restart waits: Hawser is delaying the restart of {node.name}: not in service"
     for then, is_shown in ((":", True), ("touch -d -5min /run/hawser/restart-waits", False),
                            (":", True), ("note_wait ''", False)):
         node.exec("bash", "-ec",
@@ -286,7 +286,7 @@ def the_doctor_finds_what_is_wrong_and_shows_no_secret(run):
               "the superuser's password is sent for another role")
         unverified = lab.client(lab.hactl_path, "--url", a.ip, "query", "-c", "SELECT", check=False,
                                 env={"PATH": os.environ["PATH"], "PGPASSWORD": labs.PASSWORD})
-    check(unverified.returncode == 3 and "no password is sent" in unverified.stderr, "unverified")
+    check(unverified.returncode == 3 and "not send a password" in unverified.stderr, "unverified")
     for key, words in ((("Durability", "problem"), "full_page_writes is off"),
                        (("Slots", "warning"), "forgotten (keeps"), (("Members", "ok"), "3 of 3"),
                        (("Failover", "warning"), "hactl resume"), (("Schedules", "ok"), "nothing"),
@@ -313,7 +313,7 @@ def edit_config_takes_files_and_an_editor_and_loses_no_text(run):
         check("Not changed" in run.hactl("edit-config"), "the YAML does not come back the same")
     with environment(EDITOR="sed -i 's/^ttl.*/loop_wait: 5/'", TMPDIR=run.dir):
         said = run.hactl("edit-config", status=4)
-    check("+loop_wait: 5" in said and "no counterpart" in said, said)
+    check("+loop_wait: 5" in said and "no equivalent" in said, said)
     check(os.path.exists(said.split()[-1]), f"the text is lost: {said}")
     check("line 2" in run.hactl("edit-config", "--apply", "-", input="a: 1\na: 2\n", status=2), "")
     check("not other" in run.hactl("edit-config", "other", "-s", "ttl=9", status=4), "the name")

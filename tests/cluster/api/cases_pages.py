@@ -144,7 +144,7 @@ def a_standby_that_is_cut_off_says_so(run):
     check(page(a, "/patroni")["replication_state"] == "in archive recovery", "its state")
     labs.wait_for("dcs_last_seen to stay behind",
                   lambda: 2 < time.time() - metrics(a)["dcs_last_seen"] < 600)
-    asking.change(a, "POST", "/failover", {"candidate": a.name}, 503, "no majority")
+    asking.change(a, "POST", "/failover", {"candidate": a.name}, 503, "reach a majority")
     wait_page(b, "/cluster", lambda p: sorted(m["state"] for m in p["members"]) == [
         "running", "streaming", "unreachable"])
     lab.heal()

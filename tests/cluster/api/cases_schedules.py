@@ -121,7 +121,7 @@ def a_scheduled_restart_happens_once_and_only_if_its_conditions_hold(run):
     wait_nothing_scheduled(a, primary)
     wait_metrics(a, pending_restart=0)
     check(float(a.sql(STARTED)) >= due, "it was restarted early, or not at all")
-    check(a.log_text()[logged:].count("PostgreSQL is back") == 1, "not restarted once")
+    check(a.log_text()[logged:].count("is running again") == 1, "not restarted once")
     run.hactl("settings", "unset", "max_files_per_process", "--on", a.name)
     wait_metrics(a, pending_restart=1)
     change(a, "POST", "/restart", None, 200)
@@ -142,7 +142,7 @@ def restarts_of_one_time_take_turns_and_outlast_an_agent(run):
     starts = {n: float(n.sql(STARTED)) for n in lab.nodes}
     check(due <= min(starts.values()) and max(starts, key=starts.get) is primary, str(starts))
     for n in lab.nodes:
-        check(n.log_text()[logged[n]:].count("PostgreSQL is back") == 1, f"{n.name}: not once")
+        check(n.log_text()[logged[n]:].count("is running again") == 1, f"{n.name}: not once")
     history = run.hactl("settings", "history").splitlines()
     moves = [line.strip()[0] for line in history if '"begun"' in line][-6:]
     check(moves == ["+", "-"] * 3, f"two restarts were under way at once: {history[-40:]}")

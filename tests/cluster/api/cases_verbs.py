@@ -37,7 +37,7 @@ def wrong_requests_are_refused_and_change_nothing(run):
     for method, path, body, status, words in (
             ("POST", "/switchover", "", 400, "leader"),
             ("POST", "/switchover", "[1]", 400, "not a JSON object"),
-            ("POST", "/switchover", {"leader": 1}, 400, "leader: allowed is a text"),
+            ("POST", "/switchover", {"leader": 1}, 400, "leader must be a string"),
             ("POST", "/switchover", {**away, "canditate": a.name}, 400, "canditate"),
             ("POST", "/switchover", {"leader": a.name}, 412, f"{primary.name} is the primary"),
             ("POST", "/switchover", {"leader": primary.ip, "candidate": "n9"}, 412, "not exist"),
@@ -52,7 +52,7 @@ def wrong_requests_are_refused_and_change_nothing(run):
             ("DELETE", "/restart", None, 404, "no restarts are scheduled"),
             ("POST", "/restart", {"schedule": "2001-01-01T00:00Z"}, 422, "in the past"),
             ("POST", "/restart", {"timeout": 5}, 501, "HA_START_TIMEOUT_MS"),
-            ("POST", "/restart", {"role": "leader"}, 400, "primary and replica"),
+            ("POST", "/restart", {"role": "leader"}, 400, "primary or replica"),
             ("POST", "/restart", {"role": "primary"}, 503, "not satisfied: this is a replica"),
             ("POST", "/restart", {"postgres_version": "15"}, 400, "such as"),
             ("POST", "/restart", {"postgres_version": "9.6.1"}, 503, "not satisfied"),
@@ -60,7 +60,7 @@ def wrong_requests_are_refused_and_change_nothing(run):
             ("POST", "/restart", {"restart_pending": "yes"}, 400, "true or false"),
             ("POST", "/config", {"ttl": 5}, 405, "PATCH"),
             ("PATCH", "/config", {}, 400, "at least one key"),
-            ("PATCH", "/config", {"ttl": 3, "loop_wait": 2}, 422, "loop_wait has no counterpart"),
+            ("PATCH", "/config", {"ttl": 3, "loop_wait": 2}, 422, "loop_wait has no equivalent"),
             ("PATCH", "/config", {"ttl": "3"}, 422, "ttl: allowed"),
             ("PATCH", "/config", {"ttl": 3600}, 422, "HA_LEASE_MS"),
             ("PATCH", "/config", {"ttl": 3, "pause": True}, 422, "no other key"),
@@ -103,7 +103,7 @@ def config_is_a_view_of_the_document(run):
     answer["postgresql"]["pg_hba"].append("host all nobody all reject")
     del answer["postgresql"]["parameters"]["work_mem"]
     configure(primary, answer, "PUT")
-    change(primary, "PUT", "/config", answer, 409, "this change is for version")
+    change(primary, "PUT", "/config", answer, 409, "is based on settings version")
     wait_sql(b, "SELECT current_setting('work_mem'), current_setting('app.password'), count(*) "
              f"FROM pg_hba_file_rules WHERE options::text LIKE '%{SECRET}%' "
              "OR user_name = '{nobody}'", f"4MB|{SECRET}|2")
@@ -156,7 +156,7 @@ def a_switchover_is_answered_when_the_candidate_takes_writes(run):
     configure(b, {"pause": None})
     a.sql("SELECT pg_wal_replay_pause()")
     wait_metrics(a, xlog_paused=1)
-    change(a, "POST", "/switchover", move, 412, "its replay is paused")
+    change(a, "POST", "/switchover", move, 412, "its WAL replay is paused")
     a.sql("SELECT pg_wal_replay_resume()")
 
     timeline = page(primary, "/patroni")["timeline"]
@@ -210,7 +210,7 @@ def a_failover_names_the_successor_of_a_lost_primary(run):
     wait_metrics(a, cluster_unlocked=1)
     wait_page(a, "/hawser/status", lambda p: p["raft"]["leader"] in (a.ip, b.ip))
     change(a, "POST", "/switchover", {"leader": primary.name}, 412, "no member is the primary")
-    change(a, "POST", "/failover", {"candidate": primary.name}, 412, "it does not answer")
+    change(a, "POST", "/failover", {"candidate": primary.name}, 412, "it does not respond")
     change(a, "POST", "/failover", {"candidate": b.name}, 200,
            f'Successfully failed over to "{b.name}"')
     check(b.is_writable(), "it was answered before the promotion")

@@ -21,5 +21,5 @@ def advice_on_a_held_and_a_failing_upgrade_ends_their_findings(run):
     upgrade(lab, NEW, "--hold")
     os.makedirs(f"{aside}/somebody")
     up.begin(lab, NEW)
-    follow(lab, "upgrade_fails", before=asks_for("Remove the cause", lambda: shutil.rmtree(aside)))
+    follow(lab, "upgrade_fails", before=asks_for("Fix the cause", lambda: shutil.rmtree(aside)))
     up.wait_whole(lab, NEW, sums)

@@ -16,18 +16,19 @@ def a_held_upgrade_is_undone(run):
     lab = up.cluster(run, nodes=2)
     n1, n2 = lab.nodes
     sums = up.checksums(n1)
-    says(upgrade(lab, NEW, "--hold"), "is held, and writes wait")
+    says(upgrade(lab, NEW, "--hold"), "is on hold")
     check(os.path.exists(f"{n1.pgdata}/global/pg_control.old"), "pg_upgrade has linked nothing")
     n1.power_off()
     n1.start()
     wait_for("n1 to hold it again", lambda: n1.metric("hawser_rule") == 752)
     check(n1.postmaster(check=False) is None and not lab.writable(), "a primary runs")
     check(up.checksums(n2) == sums, "the standby does not serve reads meanwhile")
-    says(lab.hactl("status").stdout, "hactl upgrade --undo goes back")
+    says(lab.hactl("status").stdout, "To roll back, run")
 
-    says(upgrade(lab, "--undo"), "was not made: an operator asked for it")
+    says(upgrade(lab, "--undo"), "was not performed: an administrator requested it")
     up.wait_whole(lab, OLD, sums).sql("CREATE TABLE afterwards ()")
-    check("ev=clone" not in n2.log_text().partition("no upgrade")[2], "the standby was copied anew")
+    check("ev=clone" not in n2.log_text().partition("upgrade was canceled")[2],
+          "the standby was copied anew")
 
 
 @only_full
@@ -35,27 +36,27 @@ def the_check_names_each_obstacle_and_stops_nothing(run):
     lab = up.cluster(run, nodes=1)
     n1 = lab.nodes[0]
     sums, postmaster = up.checksums(n1), n1.postmaster()
-    says(upgrade(lab, 16, "--check", status=4), "lacks that major version")
-    says(upgrade(lab, OLD, status=4), "runs this major version already")
-    says(upgrade(lab, "--undo", status=4), "no upgrade is under way")
+    says(upgrade(lab, 16, "--check", status=4), "does not have that PostgreSQL")
+    says(upgrade(lab, OLD, status=4), "already runs this major version")
+    says(upgrade(lab, "--undo", status=4), "no upgrade is in progress")
     for make, undo, text in (
             ("CREATE TABLE bad (p regproc)", "DROP TABLE bad", "public.bad.p"),
             ("ALTER SYSTEM SET vacuum_defer_cleanup_age = 1", "ALTER SYSTEM RESET ALL",
              "vacuum_defer_cleanup_age")):
         n1.sql(make)
-        says(upgrade(lab, NEW, status=1), "was not made", text)
+        says(upgrade(lab, NEW, status=1), "was not performed", text)
         n1.sql(undo)
     n1.sql("CREATE VIEW bad AS SELECT checkpoints_timed FROM pg_stat_bgwriter")
     says(upgrade(lab, NEW, "--check", status=1), "does not accept the schema", "checkpoints_timed")
     n1.sql("DROP VIEW bad")
-    says(upgrade(lab, NEW, "--check"), "has passed its check; nothing was changed")
+    says(upgrade(lab, NEW, "--check"), "has passed all checks; nothing was changed")
     up.wait_whole(lab, OLD, sums)
     check(postmaster.alive(), "the primary was stopped")
 
 
 @only_full
 def a_failure_before_the_switch_leaves_the_old_cluster(run):
-    """The power goes after the check, within pg_upgrade and after its links; pg_upgrade fails."""
+    """The power goes after the check, within pg_upgrade and after its links; pg_upgrade failed."""
     lab = up.cluster(run, nodes=1)
     n1 = lab.nodes[0]
     sums = up.checksums(n1)
@@ -84,7 +85,7 @@ def a_failure_before_the_switch_leaves_the_old_cluster(run):
         up.begin(lab, NEW)
         pause.reached(n1)
         n1.sql("CREATE TABLE late (p regproc)")
-    says(upgrade(lab, NEW, status=1), "was not made: pg_upgrade fails")
+    says(upgrade(lab, NEW, status=1), "was not performed: pg_upgrade failed")
     up.wait_whole(lab, OLD, sums)
 
 
@@ -104,7 +105,7 @@ def a_failover_meanwhile_is_a_way_back(run):
     lab.heal()
     up.wait_whole(lab, OLD, sums)
     clusters.no_two_primaries_and_none_lost(writers, lab)
-    says(upgrade(lab), "was not made: the primary changed")
+    says(upgrade(lab), "was not performed: the primary changed")
 
 
 @only_full
@@ -117,7 +118,7 @@ def a_failure_after_the_switch_leaves_the_new_cluster(run):
     os.makedirs(f"{old}/somebody")
     up.begin(lab, NEW)
     wait_for("n1 to say what is in the way", lambda: n1.metric("hawser_rule") == 759)
-    says(upgrade(lab, "--undo", status=4), "the way back is closed")
+    says(upgrade(lab, "--undo", status=4), "can no longer be undone")
     n1.power_off()
 
     # As the agent leaves it after the first rename.
@@ -135,7 +136,7 @@ def a_failure_after_the_switch_leaves_the_new_cluster(run):
         n1.power_off()
         n2.power_off()
     lab.start()
-    says(upgrade(lab, NEW), "is done", "statistics of all databases")
+    says(upgrade(lab, NEW), "is complete", "statistics of all databases")
     up.wait_whole(lab, NEW, sums)
 
 

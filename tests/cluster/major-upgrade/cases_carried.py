@@ -43,7 +43,7 @@ def a_subscription_goes_on_where_it_was(run):
     n1.sql(f"CREATE TABLE {TABLE} (n int CHECK (n > 1))",
            f"CREATE SUBSCRIPTION \"my feed\" CONNECTION 'host={publisher.dir}' PUBLICATION p"
            " WITH (slot_name = feed)", database="shop")
-    says(upgrade(lab, NEW, "--check", status=1), "the subscription my feed still copies tables")
+    says(upgrade(lab, NEW, "--check", status=1), "the subscription my feed is still copying tables")
     n1.sql(f"ALTER TABLE {TABLE} DROP CONSTRAINT \"Odd 'table_n_check\"", database="shop")
     wait_for("the table to be copied", lambda: rows() == "1")
     publisher.sql(f"INSERT INTO {TABLE} VALUES (2)")

@@ -33,9 +33,9 @@ def three_members_are_upgraded_under_a_writer(run):
     sums, sysid = up.checksums(n1), n1.status()["sysid"]
     writers = run.writers(lab, threads=2)
 
-    says(upgrade(lab, NEW, "--check"), "has passed its check")
+    says(upgrade(lab, NEW, "--check"), "has passed all checks")
     said = upgrade(lab, NEW)
-    says(said, "The way back is closed", "updated the extension citext in the database shop")
+    says(said, "can no longer be undone", "updated the extension citext in the database shop")
     check(up.wait_whole(lab, NEW, sums) is n1, "the primary has moved")
     writers.wait_acks(labs.boottime_ns())
     acks = writers.stop()
@@ -49,9 +49,9 @@ def three_members_are_upgraded_under_a_writer(run):
           "there are no statistics")
     replaced_one_at_a_time(lab)
 
-    says(upgrade(lab, "--undo", status=4), "the way back is closed")
-    says(lab.hactl("status").stdout, "the old data are kept until hactl upgrade --finish")
-    says(lab.hactl("audit").stdout, "/hawser/upgrade", "the way back is closed")
+    says(upgrade(lab, "--undo", status=4), "can no longer be undone")
+    says(lab.hactl("status").stdout, "its disk space, run: hactl upgrade --finish")
+    says(lab.hactl("audit").stdout, "/hawser/upgrade", "can no longer be undone")
     check(n2.metric("hawser_upgrade_unfinished") == 1, "no metric tells of the old data")
     check(all(n.has_old_data() for n in lab.nodes), "old data were removed unasked")
     upgrade(lab, "--finish")
@@ -95,7 +95,7 @@ def tablespaces_and_a_mounted_data_directory_with_synchronous_commits(run):
     wait_for("n3 to have it", lambda: "far" in n3.sql(up.TABLES, database="shop"))
     n3.stop_agent()
     wait_for("n3 to be missed", lambda: not n2.status()["members"][2]["is_fresh"])
-    says(upgrade(lab, NEW, status=4), "n3 does not answer")
+    says(upgrade(lab, NEW, status=4), "n3 does not respond")
 
     says(upgrade(lab, NEW, "--mode", "copy", "--force"), "HA_SYNC=quorum clients wait")
     says(upgrade(lab, "--finish", status=4), "not every member runs the new version")
@@ -203,14 +203,14 @@ def full_standbys_are_upgraded_only_with_consent(run):
         n.exec("mount", "-t", "tmpfs", "-o", "size=600m,mode=755", "tmpfs", f"{n.dir}/data")
     lab.start()
     primary = clusters.wait_settled(lab)
-    says(upgrade(lab, NEW, "--check"), "no client can log in until", "has passed its check")
+    says(upgrade(lab, NEW, "--check"), "cannot log in until", "has passed all checks")
     primary.sql("CREATE TABLE filler WITH (fillfactor = 10) AS"
                 " SELECT repeat('x', 420) FROM generate_series(1, 32000)", "CHECKPOINT",
                 seconds=120)
     wait_for("the standbys to fill up", lambda: sum(
         m["disk_free"] < 320 << 20 for m in primary.status()["members"]) == 2, 120)
 
-    says(upgrade(lab, NEW, status=1), "no room on", "--one-copy")
+    says(upgrade(lab, NEW, status=1), "not enough disk space on", "--one-copy")
     check(primary.major() == OLD, "the old version does not serve")
     upgrade(lab, NEW, "--one-copy")
     check("ASYNCHRONOUS" in primary.log_text().rsplit("ev=upgrade ", 1)[1].upper(),

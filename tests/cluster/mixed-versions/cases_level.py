@@ -54,7 +54,7 @@ def told_to_update(lab, node):
     node.haagent = lab.programs.old
     node.start()
     labs.wait_for("it to say which version it needs", lambda: re.search(
-        rf"level {LEVEL + 1} needs version \S+-next", node.log_text()[said:]))
+        rf"protocol version {LEVEL + 1} and runs Hawser \S+-next", node.log_text()[said:]))
     check(not os.path.exists(node.pgdata), "it made data")
 
 
@@ -79,7 +79,7 @@ def an_old_program_is_refused_once_the_level_is_raised(run):
     run.note(f"{len(acks)} acknowledged, 0 lost")
 
 
-ASKS = {"status": "The update waits for", "version": "-next", "level": "-next",
+ASKS = {"status": "cannot become final until", "version": "-next", "level": "-next",
         "members": "",
         "topology": "", "history": "", "explain": "", "guarantee": "", "leader": "", "uri": ""}
 

@@ -73,4 +73,4 @@ def test_a_cluster_of_0_3_0_keeps_the_slot_until_the_offered_command(place, is_r
     assert lab.wait_primary().sql("SELECT count(*) FROM kept") == "1"
     assert not has_slot(node, "forgotten")
     write_wal(node, 20)
-    assert "has given up the replication slots forgotten" in lab.hactl("events").stdout
+    assert "has dropped these replication slots: forgotten" in lab.hactl("events").stdout

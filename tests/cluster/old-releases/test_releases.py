@@ -117,7 +117,7 @@ def test_a_cluster_of_the_release_is_updated_and_rolled_back(place, commit):
     mixed.wait_level(lab, mixed.LEVEL)
     mixed.hactl_does(lab, "settings", "set", "HA_STANDBY_READS=fresh")
     clusters.labs.wait_for("fresh reads", lambda: lab.hactl("guarantee").stdout.endswith(
-        "acknowledged before it, or fails\n"))
+        "before the read began, or fails with an error\n"))
     mixed.fail_over(lab, writers)
     mixed.lose_disk(lab, next(n for n in lab.nodes if n is not mixed.wait_whole(lab)))
     furnished.check_whole(lab, labels)

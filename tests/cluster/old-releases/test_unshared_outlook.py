@@ -27,5 +27,5 @@ def test_a_release_has_on_its_own_page_the_warning_that_it_does_not_share(place)
         said = lab.hactl("status", "--url", f"{new.ip},{old.ip}").stdout
         check(warning["what"] in said, f"the status lacks the release's warning: {said}")
         paste(lab, warning["command"])
-    follow(lab, "outlook_unshared", before=asks_for("Its own page", look_there), seconds=120,
+    follow(lab, "outlook_unshared", before=asks_for("status page", look_there), seconds=120,
            nodes=[new])

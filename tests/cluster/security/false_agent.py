@@ -87,7 +87,7 @@ def hactl(lab, url, *words, secrets=(), **env):
         done = lab.client("env", "-i", *[f"{k}={v}" for k, v in
                                          {**lab.secrets_env(*secrets), **env}.items()],
                           lab.hactl_path, "--url", url, *words, check=False, timeout=90)
-        if any(text in done.stderr for text in ("no answer in time", "timed out", "timeout")):
+        if any(text in done.stderr for text in ("respond in time", "timed out", "timeout")):
             raise labs.NoAnswer(done.stderr)
         return done
     return labs.wait_for(f"hactl {words[0]} to end in time", attempt, 60)

@@ -58,7 +58,7 @@ def try_every_role_on_every_route(run, node):
         check(answer[0] in (403, 404), f"an operator reaches {path}: {answer}")
     run.repelled("an operator spells the path of a recovery otherwise", True, answer)
     refused(run, "the observer's secret is used as an operator's", signing.request(
-        node, "operator", *RELOAD, secret=node.lab.secret("observer")), "not made with")
+        node, "operator", *RELOAD, secret=node.lab.secret("observer")), "not signed with")
 
 
 def replay(run, n1, n2):
@@ -69,14 +69,14 @@ def replay(run, n1, n2):
     refused(run, "a request is sent twice", signing.send(n2, *RELOAD, line=line), "")
     to = signing.greeting(n1)["to"]
     refused(run, "its recipient is rewritten", signing.send(
-        n1, *RELOAD, line=re.sub("to=[^,]*", f"to={to}", line)), "not made with")
+        n1, *RELOAD, line=re.sub("to=[^,]*", f"to={to}", line)), "not signed with")
     refused(run, "a request for another cluster with the same secrets", signing.request(
         n1, "operator", *RELOAD, to=re.sub("/.*/", f"/{1:016x}/", to)), "another cluster")
     line = signing.header(n1, "operator", *RELOAD)
     for part, request in (("path", ("POST", "/hawser/restart")), ("body", (*RELOAD, "{}"))):
         refused(run, f"a request's {part} is changed", signing.send(n1, *request, line=line),
-                "not made with")
-    for ahead, words in ((-11, "ago"), (-120, "synchronize the clocks"), (120, "in the future")):
+                "not signed with")
+    for ahead, words in ((-11, "ago"), (-120, "Synchronize the clocks"), (120, "in the future")):
         refused(run, f"a request is dated {ahead:+} s",
                 signing.request(n1, "operator", *RELOAD, ahead=ahead), words)
     now, nonce = int(time.time()), os.urandom(16).hex()
@@ -126,7 +126,7 @@ def ask_honest_agent(run, node):
         done = hactl(lab, node.ip, "members", **how)
         check(done.returncode == 0 and not done.stderr, f"with {how}: {done.stderr}")
     done = hactl(lab, node.ip, "members")
-    check(done.returncode == 0 and "not verified" in done.stderr, f"no warning: {done.stderr}")
+    check(done.returncode == 0 and "cannot verify" in done.stderr, f"no warning: {done.stderr}")
     digest = labs.run("openssl", "x509", "-in", ca, "-noout", "-fingerprint", "-sha256").stdout
     labs.wait_for("a fingerprint to compare",
                   lambda: digest.split("=")[1] in hactl(lab, node.ip, "ca").stderr, 30,
@@ -160,10 +160,10 @@ def pose_as_agent(run, node, client):
     for attack, files, greet, words in (
             ("has a certificate of its own", own, relayed, "self-signed"),
             ("puts its CA into a real answer", own,
-             lambda t: {**relayed(t), "ca": harness.read(own[0])}, "somebody else"),
+             lambda t: {**relayed(t), "ca": harness.read(own[0])}, "could not prove"),
             ("repeats an earlier answer", own,
-             lambda t: relayed(re.sub("nonce=[^&]*", f"nonce={0:032x}", t)), "somebody else"),
-            ("proves its CA with the observer's secret", own, proven_by_observer, "not know"),
+             lambda t: relayed(re.sub("nonce=[^&]*", f"nonce={0:032x}", t)), "could not prove"),
+            ("proves its CA with the observer's secret", own, proven_by_observer, "not accept"),
             ("has PostgreSQL's key, which SQL can read", server, relayed, "purpose"),
             ("has a client's certificate", [client], relayed, "purpose"),
             ("pretends to be of level 1", None, relayed, "without TLS")):
@@ -180,7 +180,7 @@ def pose_as_agent(run, node, client):
     done = hactl(lab, node.ip, "leader", secrets=["operator"], HA_TLS_CA_FILE=own[0])
     run.repelled("an agent is not of the CA in HA_TLS_CA_FILE", done.returncode == 3, done.stderr)
     with false_agent.relaying(node) as port:
-        for scheme, words in (("https", "subject name"), ("http", "leads to another agent")):
+        for scheme, words in (("https", "subject name"), ("http", "a different agent")):
             done = hactl(lab, f"{scheme}://{ADDRESS}:{port}", "pause", secrets=["operator"])
             run.repelled(f"hactl's {scheme} is led to another agent", words in done.stderr,
                          done.stderr)
@@ -220,7 +220,7 @@ def send_control_characters(run, node):
                  raw or printed["leader"])
     run.repelled("an address adds parameters to a connection string",
                  "host=x" not in printed["dsn"] + printed["uri"], printed["dsn"])
-    check(re.search(r"this clock is 1\d\d s ahead of", printed["audit"]), printed["audit"][-300:])
+    check(re.search(r"clock is 1\d\d s ahead of", printed["audit"]), printed["audit"][-300:])
 
 
 def demand_certificates(run, node, ca, client):

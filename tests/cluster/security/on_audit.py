@@ -136,7 +136,7 @@ def reinits_fences_and_forced_acts_are_on_record(run):
     n1, n2 = lab.nodes
     wait_record(n2, kind="reinit", what="base backup", outcome="done")
     does(n2, "reinit", n2.ip)
-    wait_record(n2, kind="reinit", what="an operator asked for it")
+    wait_record(n2, kind="reinit", what="an administrator requested it")
     both = f"{n1.ip},{n2.ip}"
     merged = json.loads(hactl(lab, both, "audit", "--json", secrets=["observer"]).stdout)
     check({r["agent"] for r in merged} == {n1.ip, n2.ip}, merged)

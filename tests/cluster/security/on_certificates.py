@@ -16,13 +16,13 @@ def bad_files(run, company, node, good):
     locked = company.openssl("pkey", "-aes128", "-passout", "pass:secret", input=good["KEY"])
     return [
         ("an expired certificate", company.issue(ip, (-DAY, -120)), "CERT", "it expired at"),
-        ("a key that does not fit", {"KEY": foreign["KEY"]}, "KEY", "does not fit"),
+        ("a key that does not fit", {"KEY": foreign["KEY"]}, "KEY", "does not match"),
         ("a CA file of rubbish", {"CA": "\0\1 rubbish"}, "CA", "no certificate"),
         ("a future certificate", company.issue(ip, (3600, DAY)), "CERT", "not valid before"),
         ("a foreign certificate", {**foreign, "CA": good["CA"]}, "CERT", "issuer"),
         ("another node's certificate", company.issue("192.0.2.1"), "CERT", f"IP:{ip}"),
         ("a client's certificate", company.issue(ip, usage="clientAuth"), "CERT", "purpose"),
-        ("a server's certificate", company.issue(ip, unit="hawser postgres"), "CERT", "its OU"),
+        ("a server's certificate", company.issue(ip, unit="hawser postgres"), "CERT", "(OU)"),
         ("a weak key", company.issue(ip, key=("rsa:1024",)), "CERT", "too weak"),
         ("a signature without a digest", Company(run, "edwards", ("ed25519",)).issue(ip), "CERT",
          "channel binding"),
@@ -30,7 +30,7 @@ def bad_files(run, company, node, good):
         ("a missing key", {"KEY": None}, "KEY", "No such file"),
         ("an empty certificate file", {"CERT": ""}, "CERT", "no certificate"),
         ("half a second CA", {"CA": good["CA"] + foreign["CA"][:200]}, "CA", "damaged"),
-        ("a CA that is none", {"CA": good["CERT"]}, "CA", "is no CA")]
+        ("a CA that is none", {"CA": good["CERT"]}, "CA", "is not a CA")]
 
 
 def agent(node, *words, **env):
@@ -73,8 +73,8 @@ def before_the_start(run, n1, good, cases):
     os.mkfifo(f"{n1.dir}/fifo")
     os.chmod(env["HA_TLS_KEY_FILE"], 0o644)
     for more, status, text in (
-            ({}, 0, "other users can read it"),
-            ({}, 0, "is PostgreSQL's key as well"),
+            ({}, 0, "other users can read or"),
+            ({}, 0, "PostgreSQL also uses"),
             ({"HA_TLS_KEY_FILE": ""}, 1, "but HA_TLS_KEY_FILE is not"),
             ({"HA_TLS_CA_FILE": f"{n1.dir}/fifo"}, 1, "not a regular file"),
             ({"HA_TLS_NAMES": "db,*.example.org"}, 1, "HA_TLS_NAMES: name 2"),
@@ -100,7 +100,7 @@ def bad_certificates_never_come_into_force(run):
         wait_problem(n1, reason)
         wait_shown(n1, good)
         said = problem(n1)
-        run.repelled(f"a running agent is given {what}", "stay in force" in said,
+        run.repelled(f"a running agent is given {what}", "remain in use" in said,
                      said.partition(": ")[2])
     n1.wait_logged("it expired at")
     labs.wait_for("the metric", lambda: 'hawser_certificate_problem{scope="hawser",name="n1"} 1'
@@ -108,7 +108,7 @@ def bad_certificates_never_come_into_force(run):
     labs.wait_for("hactl to tell", lambda: "Certificate: n1: HA_TLS_CA_FILE="
                   in lab.hactl("status").stdout, saw=lambda: lab.hactl("status"))
     install(n1, company.issue(n1.ip, (-80 * DAY, DAY)))
-    wait_problem(n1, "it expires within")
+    wait_problem(n1, "certificate expires within")
     renewed = company.issue(n1.ip, key=("rsa:2048",))
     install(n1, renewed)
     wait_shown(n1, renewed)

@@ -66,7 +66,7 @@ def one_address_gives_a_gateway_no_other_primary(run):
     outsider.start(PRIMARY_IP=outsider.ip, REPLICAS_IP=n3.ip)
     labs.wait_for("a higher reign", lambda: n3.status()["leader"] == outsider.ip, 120, 0.2)
     restart(gateway)
-    said = line_with(gateway, f"cluster: {n3.ip} is refused")
+    said = line_with(gateway, f"cluster: not using {n3.ip}")
     run.repelled("a new gateway is offered a second cluster",
                  gateway.sql(SERVER, check=False) != outsider.ip, said)
     attack("a taken member names a new server as the primary of a higher reign", "start:",

@@ -172,7 +172,7 @@ def a_taken_member_is_bounded_and_expelled(run):
     with_the_secret(a, n1, witness)
     with_a_members_key(a, n1, witness)
 
-    for words, why in ((("expel", witness.name), "no majority"), (("expel", "n9"), "neither"),
+    for words, why in ((("expel", witness.name), "a majority"), (("expel", "n9"), "not a member"),
                        (("expel", "10.9.9.9"), "neither"), (("readmit", n2.ip), "not expelled")):
         labs.wait_for("n2 to be missed", lambda: n1.metric("hawser_members_heard") == 2)
         done = lab.hactl(*words)
@@ -187,7 +187,7 @@ def a_taken_member_is_bounded_and_expelled(run):
         f"SELECT 1 FROM pg_hba_file_rules WHERE address = '{n2.ip}'"), "no sender, no pg_hba line")
     done = n2.exec(lab.hactl_path, "--url", n1.ip, "readmit", n2.ip, check=False,
                    env={**os.environ, **lab.secrets_env("breakglass")})
-    run.repelled("it readmits itself", "is expelled" in done.stderr, done.stderr)
+    run.repelled("it readmits itself", "expelled from" in done.stderr, done.stderr)
     n2.power_off()
     n2.power_on()  # without an agent; the attacker needs the machine's network
     labs.wait_for("hactl status to tell", lambda: "expelled" in lab.hactl("status").stdout)
@@ -281,9 +281,9 @@ def a_relayed_address_is_not_taken_for_the_own(run):
         done = labs.wait_for(f"the refusal of: {attack}", outcome, 60)
         run.repelled(attack, done.returncode == 1, done.stderr)
 
-    tries("a listed machine relays the question", relay.ip, true, "another machine relays")
-    tries("two addresses lead back", unlisted, second, "one of them is relayed")
+    tries("a listed machine relays the question", relay.ip, true, "another machine forwards it")
+    tries("two addresses lead back", unlisted, second, "forwards one of them")
     victim.start()
     labs.wait_for("its agent", victim.status)
     victim.stop_agent()
-    tries("a hidden relay, at a later start", unlisted, true, f"has been {victim.ip}")
+    tries("a hidden relay, at a later start", unlisted, true, f"address was {victim.ip}")

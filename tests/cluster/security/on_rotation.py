@@ -213,7 +213,7 @@ def gateways_follow_a_rotation(run):
             lab.pcp_ask, pgpool.ip, str(gateways.PCP_PORT), gateways.PCP_USER, f"{lab.dir}/stolen",
             "count", check=False).stdout), every=0.5)[0]
     run.repelled("a login with the former PCP password", said != "rc 0", said)
-    check(not any("PCP refuses" in n.log_text() for n in lab.nodes), "an agent was locked out")
+    check(not any("(PCP) refuses" in n.log_text() for n in lab.nodes), "an agent was locked out")
     lab.hactl("declare", lab.nodes[1].ip, "--wait", check=True)
     for g in both:
         g.wait_right()

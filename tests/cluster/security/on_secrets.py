@@ -60,7 +60,7 @@ def bad_secrets_are_named_at_the_start(run):
         os.chmod(path, mode)
         os.chown(path, owner, 0)
         said = haagent(node, "--check")[1]
-        check((f"{path}: other users can read it" in said) == ((mode, owner) != (0o400, 0)),
+        check((f"{path}: other users can read or" in said) == ((mode, owner) != (0o400, 0)),
               f"mode {mode:04o}, owner {owner}: {said}")
 
     derived = haagent(node, "--secret", "cluster", HA_CLUSTER_SECRET_FILE=None)[1].strip()
@@ -119,13 +119,13 @@ def damage_while_it_runs(run, lab, node):
     lab.write_secret("operator", right)
     check(not node.status()["agent"]["secrets_rotating"], "half of the files are in force")
     labs.wait_for("the former secret to work", lambda: lab.hactl("pause").returncode == 0)
-    labs.wait_for("hactl to say it", lambda: "n1 keeps its former" in lab.hactl("status").stdout)
+    labs.wait_for("hactl to say it", lambda: "n1 rejected a changed" in lab.hactl("status").stdout)
     labs.wait_for("the metric", lambda: re.search(r"^hawser_secrets_refused\S* 1$",
                                                   node.http("/metrics")[1], re.M))
     check(node.read_secrets(), "the corrected file is refused")
     labs.wait_for("hactl to show two generations and no fault", lambda: re.findall(
         r"^Secrets: (.*)", lab.hactl("status").stdout, re.M) == [
-            "n1 accepts two generations of: observer"])
+            "n1 accepts both the old and the new value of: observer"])
 
 
 def crash(run, lab, node):

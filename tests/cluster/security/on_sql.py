@@ -289,7 +289,7 @@ def a_repair_of_the_gateways_roles_that_fails_is_in_the_status(run):
     node.kill_agent(signal.SIGHUP)
 
     def is_told():
-        return "logins through gateways may fail" in lab.hactl("status").stdout
+        return "logins through the gateways might fail" in lab.hactl("status").stdout
     labs.wait_for("the status to tell", is_told, 60, every=0.3)
     node.sql(f"SELECT pg_terminate_backend(pid) {sleeper}")
     wait_lookup(node, login)

@@ -246,9 +246,9 @@ WRONG_LINES = [
     ("hba", "host all all all radius radiusservers=radius radiussecrets=x", "IP addresses"),
     ("hba", "host all all all trust", "# without password"),
     ("hba", 'local all all tr"us"t', "# without password"),
-    ("hba", "include /etc/passwd", "another file is included"),
-    ("hba", "host all @admins all reject", "another file is included"),
-    ("ident", "hawser nobody postgres", "the map hawser"),
+    ("hba", "include /etc/passwd", "including another file"),
+    ("hba", "host all @admins all reject", "including another file"),
+    ("ident", "hawser nobody postgres", "the map name hawser"),
     ("ident", "staff /^(x y", "invalid regular expression"),
     ("ident", "staff lena", "three fields"),
 ]
@@ -312,7 +312,7 @@ def a_wrong_file_leaves_the_old_lines_in_force_or_refuses_the_start(run):
     # Without an earlier version of the file, its reject lines would be missing.
     agent = node.start()
     wait_for("the agent to refuse the start", lambda: agent.poll() is not None, 60)
-    check(agent.returncode == 1 and f"{fault}; this node has no earlier version" in node.log_text()
+    check(agent.returncode == 1 and f"{fault}. This node cannot start, because" in node.log_text()
           and "correct the file and deploy again" in node.log_text(), node.log_text())
     check(not os.path.exists(f"{node.pgdata}/PG_VERSION"), "a server was made")
     done = check_environment(node)
@@ -344,7 +344,7 @@ def a_wrong_file_leaves_the_old_lines_in_force_or_refuses_the_start(run):
         check_refused(REJECTS, node, "mallory", "m")
         wait_let_in(node, "guest")
         said = lab.hactl("status").stdout
-        check(f"Access: n1: {fault}; its previous lines stay in force" in said, said)
+        check(f"Access: n1: {fault}; the previous lines stay in effect" in said, said)
         check(node.metric("hawser_access_problem") == 1, "the metric does not show it")
 
     os.unlink(path)
@@ -370,7 +370,7 @@ def lines_reach_a_node_that_was_off_and_come_before_those_of_its_files(run):
     run.hactl("hba", "add", "host all all all reject")
     run.hactl("hba", "add", "host all guest all reject")
     run.hactl("hba", "remove", "2")
-    check("it is empty" in run.hactl("hba", "load", "/dev/null", status=2), "an accident")
+    check("file is empty" in run.hactl("hba", "load", "/dev/null", status=2), "an accident")
     node.start(HA_HBA_FILE=f"{run.dir}/hba.conf", HA_IDENT_FILE=f"{run.dir}/ident.conf")
     done = check_environment(node)
     check(done.returncode == 0, f"--check says: {done.stderr}")

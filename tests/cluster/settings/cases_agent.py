@@ -57,7 +57,7 @@ def the_declarations_settings_are_pinned_and_are_no_drift(run):
         m["lease_left_ms"] for m in primary.status()["members"]) > 2000, 30)
     labs.wait_for("no drift", lambda: not primary.drift(), 30)
     said = lab.hactl("status").stdout
-    check("whatever is deployed: HA_LEASE_MS, HA_MAX_LAG, HA_SYNC\n" in said, said)
+    check("the deployed values: HA_LEASE_MS, HA_MAX_LAG, HA_SYNC\n" in said, said)
     run.hactl("settings", "unset", "HA_LEASE_MS", "HA_MAX_LAG", "HA_SYNC")
     wait_declared(lab, lease_ms=2000, max_lag=16 << 20, sync="on")
     check(primary.status()["reign"] == reign, "the primary stayed")
@@ -66,9 +66,9 @@ def the_declarations_settings_are_pinned_and_are_no_drift(run):
 
 def check_refusals(run, lab):
     for words, wanted in ((["HA_LEASE_MS=5"], "500 to 60000"),
-                          (["HA_PEER_PORT=7421"], "cannot change while the agent runs"),
+                          (["HA_PEER_PORT=7421"], "cannot be changed while the agent runs"),
                           (["HA_LOG_LEVL=debug"], "is HA_LOG_LEVEL meant?"),
-                          (["HA_LEASE_MS=3000", "--on", lab.nodes[0].name], "same for all members"),
+                          (["HA_LEASE_MS=3000", "--on", lab.nodes[0].name], "same on all members"),
                           (["HA_SYNC_COUNT=3"], "less than the number of database members")):
         said = run.hactl("settings", "set", *words, status=REFUSED)
         check(wanted in said, f"{words}: {said}")
@@ -102,7 +102,7 @@ def sighup_reads_the_settings_file_and_a_wrong_one_changes_nothing(run):
         write(text)
         node.kill_agent(signal.SIGHUP)
         wait_priority(wanted)
-    check("leaves out a setting" not in lab.hactl("status").stdout, "the fault is gone")
+    check("ignores one of its" not in lab.hactl("status").stdout, "the fault is gone")
     node.env.pop("HA_SETTINGS_FILE")
 
 

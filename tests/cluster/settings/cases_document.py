@@ -33,11 +33,12 @@ def a_change_has_a_version_and_can_be_reverted(run):
     lab = run.shared()
     first, before = declared(run)
     said = run.hactl("settings", "set", "doc.a=1", "DOC.B=two")
-    check(said == f"  [postgres]\n+ doc.a = 1\n+ doc.b = two\nversion {first + 1} is in force\n",
+    check(said == f"  [postgres]\n+ doc.a = 1\n+ doc.b = two\nversion {first + 1} of the settings"
+          " is now in effect\n",
           said)
     check("nothing to change" in run.hactl("settings", "set", "doc.a=1"), "the same is news")
     said = run.hactl("settings", "set", "doc.a=2", "--dry-run")
-    check("- doc.a = 1\n+ doc.a = 2\nthis would be accepted" in said, said)
+    check("- doc.a = 1\n+ doc.a = 2\nthis change is valid" in said, said)
     run.hactl("settings", "unset", "doc.b")
     check(declared(run) == (first + 2, {**before, "doc.a": "1"}), declared(run))
     run.hactl("settings", "revert", str(first))
@@ -80,10 +81,10 @@ def odd_values_arrive_as_they_are_and_wrong_ones_change_nothing(run):
         check(f"[postgres {lab.nodes[1].ip}]\ndoc.one = 1\n" in text, text)
         check("nothing to change" in apply(run, text), text)
         for words, status, why in (
-                (["doc.x=1", "doc.y=a\nfsync=off"], 4, "doc.y: a value is one line"),
+                (["doc.x=1", "doc.y=a\nfsync=off"], 4, "doc.y: a value must be one line"),
                 (["doc.x=\udcff"], 4, "not UTF-8"),
-                (["doc.x=" + "x" * 2048], 4, "at most 2047 bytes"),
-                (["doc x=1"], 4, "consists of letters"),
+                (["doc.x=" + "x" * 2048], 4, "longer than 2047 bytes"),
+                (["doc x=1"], 4, "may contain only letters"),
                 (["doc.x"], 2, "NAME=VALUE"),
                 (["doc.x=1", "--on", "n9"], 4, "no member has this name"),
                 (["doc.x=1", "--on", "10.9.9.9"], 4, "nor the address of a member"),
@@ -108,7 +109,7 @@ def an_editor_never_loses_text_nor_the_change_of_another(run):
         run.hactl("settings", "set", "doc.mine=1", "doc.theirs=1")
         said = edit(run, "sed -i 's/^doc.mine.*/doc.mine = 2/'", "n\n", 1)
         check("- doc.mine = 1\n+ doc.mine = 2\n" in said and "[y/N]" in said, said)
-        kept = re.search(r"to go on: hactl settings apply (\S+)", said)[1]
+        kept = re.search(r"and run: hactl settings apply (\S+)", said)[1]
         run.hactl("settings", "set", "doc.theirs=2")
         run.hactl("settings", "apply", kept, input="y\n")
         check({"doc.mine": "2", "doc.theirs": "2"}.items() <= declared(run)[1].items(), "merged")
@@ -142,7 +143,7 @@ def a_secret_is_in_no_answer_log_or_audit(run):
         said += text + apply(run, text.replace(f"{masked}\n{other}", f"{other}\n{masked}"))
         text = run.hactl("settings", "show")
         check(f"{other}\n{masked}" in text, text)
-        check("write the secret" in apply(run, text.replace("10.9.", "10.7."), status=4), text)
+        check("the real secret" in apply(run, text.replace("10.9.", "10.7."), status=4), text)
         said += run.hactl("settings", "history") + lab.hactl("settings").stdout
         audit = run.hactl("audit", "--json")
         check("+[postgres] doc.secret=********" in audit, audit)
@@ -162,7 +163,7 @@ def a_full_document_is_edited_as_a_whole(run):
     apply(run, text("a"))
     apply(run, text("b"))
     said = run.hactl("settings", "set", "doc.more=" + "x" * 2000, status=4)
-    check("the declared settings are full" in said, said)
+    check("the cluster's settings are full" in said, said)
     wait_everywhere(lab, first + 2)
     check(set(declared(run)[1].values()) == {"b" * 2000}, "not all were replaced")
     said = run.hactl("settings", "revert", str(first), status=4)
@@ -191,7 +192,7 @@ def a_thousand_rules_roles_and_databases_reach_a_member_that_was_away(run):
     check(len(json.loads(run.hactl("settings", "history", "--json"))) == 6, "versions are missing")
     for n in (3000, 9000):
         said = run.hactl("hba", "load", "-", input=rules(9, n), status=4)
-        check("at most 4096 entries" in said, said)
+        check("limit is 4096 entries" in said, said)
     for i in range(16):
         run.hactl("tags", "set", lab.primary().name, f"count={i}")
     wait_for("the roles", lambda: lab.primary().sql(
@@ -241,11 +242,11 @@ def a_member_that_is_cut_off_shows_as_drift_and_catches_up(run):
     lab.cut(last)
     run.hactl("settings", "set", "doc.x=1")
     run.hactl("settings", "set", "doc.x=2")
-    wait_for("the drift", lambda: "n3: it has version 0 of the declared settings, not 2"
+    wait_for("the drift", lambda: "n3: it has version 0 of the cluster's settings, but"
              in lab.hactl("status").stdout, saw=lambda: lab.hactl("status").stdout)
     lab.heal()
     wait_everywhere(lab, 2)
-    check("declared settings, not" not in lab.hactl("status").stdout, "the drift stays")
+    check("settings, but the latest" not in lab.hactl("status").stdout, "the drift stays")
 
 
 def document_on(node):
@@ -267,7 +268,7 @@ def a_lone_member_remembers_and_a_forced_recovery_keeps_the_document(run):
     n2.start()
     check(wait_for("n2 to answer", lambda: [document_on(n2)])[0] == {"doc.kept": "1"}, "forgotten")
     said = run.hactl("settings", "set", "doc.late=1", "--timeout", "3", status=3)
-    check("may still take effect" in said, said)
+    check("might still take effect" in said, said)
     wait_for("the force", lambda: lab.hactl(
         "failover", "n2", "--force", "--dead", f"{n1.ip},{n3.ip}").returncode == 0, 90, every=1)
     run.hactl("settings", "set", "doc.after=1")
@@ -285,7 +286,7 @@ def a_witness_sends_on_and_a_removed_members_entries_stay(run):
               "settings", "set", "doc.x=1", "--on", "n3")
     said = run.hactl("--url", f"https://{witness.ip}:8008", "--timeout", "2",
                      "settings", "set", "doc.y=1", status=3)
-    check("ask a database member" in said and "may still" not in said, said)
+    check("member with a database" in said and "might still" not in said, said)
     wait_everywhere(lab, 1)
     run.hactl("expel", "n3")
     wait_for("n3 to be removed",

@@ -112,7 +112,7 @@ def the_agent_reads_its_files_as_people_save_them(run):
         said = agent(run, "--secret", "operator", HA_OPERATOR_SECRET_FILE=put(run, "secret", text))
         check(said == SECRET + "\n", f"{text!r} gives {said!r}")
     has_all(agent(run, HA_CLUSTER_SECRET_FILE=put(run, "secret", "\ufeff" + SECRET)),
-            "secret: it begins with a byte order mark")
+            "secret: the secret begins with an invisible byte order mark")
     has_all(agent(run, POSTGRES_USER_FILE=put(run, "user", "\ufeff app \r\n"), status=1,
                   REPLICATION_USER="app"), "REPLICATION_USER")
     for text in typed("work_mem = 8MB\nfsync = off\n"):
@@ -167,7 +167,7 @@ def debians_own_files_load(run):
     conf = f"{etc}/postgresql.conf"
     has_all(agent(run, POSTGRESQL_CONF_FILE=conf, HA_HBA_FILE=f"{etc}/pg_hba.conf",
                   HA_IDENT_FILE=f"{etc}/pg_ident.conf"),
-            "left out", "data_directory", "port", "is valid")
+            "are ignored", "data_directory", "port", "is valid")
     run.shared()
     run.hactl("ident", "load", f"{etc}/pg_ident.conf")
     run.hactl("hba", "load", f"{etc}/pg_hba.conf")

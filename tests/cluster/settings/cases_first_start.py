@@ -114,7 +114,7 @@ def holds_no_secret(lab, environment, whose, but=()):
 
 def a_line_of_pg_hba_counts_once_the_logged_command_is_typed(lab, node):
     node.wait_logged("an init script removed lines from pg_hba.conf")
-    told = re.findall(r"warn .* to put the line in force: hactl (.*)", node.log_text())
+    told = re.findall(r"warn .* to apply the line, run: hactl (.*)", node.log_text())
     check(told == [f"hba add '{BACKUP_LINE}'"], f"the log names {told}")
     login = (node, "backup", lab.secret("superuser"))
     check_refused("no pg_hba.conf entry", *login, replication="true")
@@ -195,7 +195,7 @@ def the_first_script_that_fails_leaves_no_data(run):
             ("1.sql.gz", gzip.compress(b"SELECT 1;\n" * 9)[:-6], "1.sql.gz ended with 1"),
             ("1.sh", "false\ntrue\n", "1.sh ended with 1"),
             ("1.sh", 'echo "no $POSTGRES_PASSWORD!"; false', "no ******"),
-            ("1.sh", "exit 0\n", "1.sh ended with 0: it is sourced, and must not exit")
+            ("1.sh", "exit 0\n", "1.sh exited with status 0: a script that is not exec")
     )[0 if run.is_wanted else 2:]:
         scripts = folder(run, "scripts", {name: content, "2.sql": "SELECT 'went on';"})
         said = len(node.log_text())
@@ -247,15 +247,15 @@ def the_check_refuses_wrong_scripts_directories_and_names(run):
             ("HA_INITDB_SCRIPTS", closed, "a.sql: no file that user postgres can read"),
             ("HA_INITDB_SCRIPTS", folder(run, "a", {"a.sh": "if true; then\n"}), "a.sh: line 2"),
             ("HA_INITDB_SCRIPTS", folder(run, "b", {"a.sh*": "#!/bin/sh\r\n"}), "CR LF"),
-            ("HA_INITDB_SCRIPTS", file, "allowed: a readable directory"),
-            ("HA_INITDB_SCRIPTS", "scripts", "not absolute"),
-            ("HA_SERVER_ENV", "A,PGPASSWORD", "PGPASSWORD: a variable of Hawser or of libpq"),
-            ("HA_SERVER_ENV", "HA_CLUSTER_SECRET_FILE", "a variable of Hawser"),
-            ("HA_SERVER_ENV", "*", "not the name of a variable"),
+            ("HA_INITDB_SCRIPTS", file, "a readable directory"),
+            ("HA_INITDB_SCRIPTS", "scripts", "not an absolute path"),
+            ("HA_SERVER_ENV", "A,PGPASSWORD", "PGPASSWORD: this name is reserved"),
+            ("HA_SERVER_ENV", "HA_CLUSTER_SECRET_FILE", "reserved for Hawser"),
+            ("HA_SERVER_ENV", "*", "not a valid variable name"),
             ("HA_INITDB_ENV", "APP=hUsH", "APP=: not the name of a variable"),
-            ("HA_ENV_DIR", folder(run, "c", {"AWS_KEY": lab.secret("cluster")}), "of the cluster"),
-            ("HA_ENV_DIR", folder(run, "d", {"LANG": "hUsH"}), "sets that variable as well"),
-            ("HA_ENV_DIR", folder(run, "e", {"HA_SYNC": "on"}), "a variable of Hawser"),
+            ("HA_ENV_DIR", folder(run, "c", {"AWS_KEY": lab.secret("cluster")}), "cluster's own"),
+            ("HA_ENV_DIR", folder(run, "d", {"LANG": "hUsH"}), "that name is also set"),
+            ("HA_ENV_DIR", folder(run, "e", {"HA_SYNC": "on"}), "reserved for Hawser"),
             ("HA_POSTGRES_LOG", "syslog", "allowed: agent, stdout, file"),
             ("HA_LOCAL_AUTH", "peer", "allowed: password, trust"),
             ("HA_STATE_DIR", f"{file}/state", "Not a directory"),

@@ -30,7 +30,7 @@ def too_few_connections_for_the_gateways_are_found_from_each_source(run):
     run.hactl("settings", "set", "superuser_reserved_connections=20")
     run.hactl("restart", node.name)
     wait_for("the reserve to count", lambda: any(
-        "=44 and reserves 20" in f["text"] for f in findings(node, "connections_short")))
+        "=44, and 20 of those" in f["text"] for f in findings(node, "connections_short")))
     follow(lab, "connections_short")
     wait_for("room for both", lambda: node.sql("SHOW max_connections") == str(enough + 12))
 
@@ -70,7 +70,7 @@ def sizes_and_delays_that_do_not_fit_are_found_from_each_source(run):
 @scenario
 def an_import_leaves_the_stock_sizes_out_of_a_new_installation(run):
     run.cluster(nodes=1, env={"POSTGRESQL_CONF": "max_connections=300"})
-    has_all(imported(run, STOCK_FILE), "Left out:", *STOCK, "would replace 300")
+    has_all(imported(run, STOCK_FILE), "Not imported:", *STOCK, "this cluster's 300")
     check(declared(run) == {"work_mem"}, declared(run))
     imported(run, "max_connections = 101\nshared_buffers = 129MB\n")
     check(declared(run) == {"work_mem", "max_connections", "shared_buffers"}, declared(run))

@@ -208,7 +208,7 @@ def a_server_that_ends_is_explained_by_its_own_words_alone(run):
     node.wait_logged("received fast shutdown request", seconds=60)
     os.kill(checkpointer, labs.signal.SIGKILL)
     said = wait_for("the stop to fail",
-                    lambda: re.search("without a shutdown checkpoint: .*", node.log_text()))[0]
+                    lambda: re.search("without shutting down cleanly: .*", node.log_text()))[0]
     check("terminated by signal 9" in said and "a-row" not in said, said)
     node.stop_agent()
 

@@ -162,6 +162,6 @@ def a_standby_with_a_full_tablespace_is_not_called_ready(run):
                                "chown postgres /run/space")
     primary.sql("CREATE TABLESPACE space LOCATION '/run/space'")
     standby.exec("fallocate", "-l", "64m", "/run/space/filler")
-    wait_status(run, rf"(?s)cannot\s+run.*{standby.name}\s+lacks\s+room")
+    wait_status(run, rf"(?s)is\s+missing.*{standby.name}\s+is\s+missing\s+room")
     standby.exec("rm", "/run/space/filler")
     wait_status(run, "lacks", is_there=False)

@@ -95,7 +95,7 @@ def after_an_import_the_same_logins_succeed_as_at_the_source(run):
         wait_for(f"the logins of seed {seed}: {rules}", lambda: logins(node, 5432) == wanted, 15,
                  saw=lambda: logins(node, 5432) ^ wanted)
     check(len(outcomes) >= len(SHAPES), f"the lists hardly differ: {outcomes}")
-    has_all(imported(run, SHAPES[1](OPEN)), "outrank", "nothing to change")
+    has_all(imported(run, SHAPES[1](OPEN)), "precedence", "nothing to change")
     has_all(node.lab.hactl("status").stdout, "Writes work")
 
 
@@ -117,7 +117,7 @@ def an_import_says_where_logins_can_differ(run):
     run.hactl("hba", "add", "host all intern all reject")
     run.hactl("ident", "add", "staff kim postgres")
     has_all(imported(run, {"postgresql": {"pg_hba": OPEN, "pg_ident": ["staff kim app"]}}),
-            "rules of pg_hba that were declared", "rules of pg_ident that were declared")
+            "existing rules of pg_hba", "existing rules of pg_ident")
     check("postgres" not in run.hactl("ident"), "a map that the source lacks has stayed")
     run.hactl("settings", "revert", str(before))
 
@@ -134,7 +134,7 @@ def an_import_keeps_the_guarantee_however_it_is_spelled(run):
              "_strict: allowed"),
             ({"postgresql": {"use_pg_rewind": "OFF"}}, "HA_REWIND = off"),
             ({"bootstrap": {"dcs": {"synchronous_mode": "quorum"}}, **strict}, "HA_SYNC = quorum"),
-            ({**strict, "synchronous_node_count": 7}, "less safe than at the source"),
+            ({**strict, "synchronous_node_count": 7}, "less protected than on the source"),
             ({"postgresql": {"parameters": {"synchronous_standby_names": "*"}}}, "SYNC = strict"),
             ("synchronous_standby_names = 'any 2 (a, b)'", "SYNC = strict", "SYNC_COUNT = 2")):
         has_all(imported(run, config, "--dry-run"), *wanted)
@@ -175,11 +175,12 @@ def a_real_postgresql_conf_is_taken_without_the_lines_of_the_agent(run):
                 run.hactl("settings", "import", "--dry-run", path, status=2 * status))
     for path, left_out in real_files(run).items():
         for said in both(path):
-            has_all(said, "with fsync=off ", "eft out", *left_out)
+            has_all(said, "with fsync=off ", *left_out)
+            check("Not imported" in said or "are ignored" in said, said)
             check("hUsH" not in said, said)
     os.unlink(f"{run.dir}/patroni/postgresql.base.conf")
     for said in both(f"{run.dir}/patroni/postgresql.conf"):
-        has_all(said, "eft out", "postgresql.base.conf")
+        has_all(said, "postgresql.base.conf", "not exist")
     for text in saved("# a: b\n\nport 1\nfsync = off\nlog_line_prefix = '%m: '\n"):
         has_all(run.hactl("settings", "import", "--dry-run", "-", input=text), "+ fsync = off")
     put(run, "part", "\nwork_mem = 8 MB\n")
@@ -192,7 +193,7 @@ def a_real_postgresql_conf_is_taken_without_the_lines_of_the_agent(run):
             "line 1", '"work_mem": "bad"')
     has_all(agent(run, POSTGRESQL_CONF_FILE=put(run, "conf", "include 'no'"), status=1), "/no")
     has_all(agent(run, POSTGRESQL_CONF_FILE=put(run, "conf", "synchronous_standby_names = a")),
-            "see HA_SYNC")
+            "use HA_SYNC")
 
 
 @scenario

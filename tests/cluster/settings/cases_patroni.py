@@ -13,7 +13,7 @@ WANTED = {
          "wal_level": "replica", "log_line_prefix": "%m [%p]: %u ", "bg_mon.port": "8081",
          "tcp_keepalives_interval": "30", "autovacuum_vacuum_scale_factor": "0.03",
          "shared_preload_libraries": "pg_stat_statements"},
-        {"wal_keep_segments": "unrecognized", "max_wal_senders": "at least 10", "ssl": "owns",
+        {"wal_keep_segments": "unrecognized", "max_wal_senders": "at least 10", "ssl": "manages",
          "bg_mon in shared_preload_libraries": "bg_mon.so", "restore_command": "HA_BACKUP",
          "rule 1 of pg_hba": "trust", "postgresql.callbacks": "HA_HOOKS", "kubernetes": "DCS"},
         {"HA_LEASE_MS"}),
@@ -23,7 +23,7 @@ WANTED = {
          "auto_explain.log_min_duration": "12s", "checkpoint_timeout": "20min",
          "max_connections": "150", "random_page_cost": "1.2",
          "shared_preload_libraries": "pg_stat_statements,auto_explain"},
-        {"synchronous_mode": "promises more", "slots": "SQL", "log_directory": "HA_POSTGRES_LOG"},
+        {"synchronous_mode": "stronger", "slots": "SQL", "log_directory": "HA_POSTGRES_LOG"},
         {"HA_LEASE_MS", "HA_MAX_LAG", "HA_REWIND", "checkpoint_timeout", "wal_keep_size"}),
     "tuned": (
         {"HA_MAX_LAG": "1", "HA_SLOT_TTL": "2700", "HA_SYNC": "strict",
@@ -54,7 +54,7 @@ def one_command_imports_each_configuration_of_patroni(run):
         for key, why in left_out.items():
             check(why in answer["left_out"].get(key, ""), f"{key}: {done.stderr}")
         check({w.split()[-1] for w in answer["warnings"] if "To undo" in w} == slow, done.stderr)
-        has_all(done.stderr, "Taken:", "Left out:", *taken, *left_out)
+        has_all(done.stderr, "Imported:", "Not imported:", *taken, *left_out)
         if name == "container":
             methods = [e["value"].partition("#")[0].split()[-1] for e in entries
                        if e["section"] == "hba"]
@@ -75,13 +75,13 @@ def an_import_that_is_refused_or_dry_changes_nothing(run):
     before = document(run)
     bomb = "a0: &a0 [x, x]\n" + "".join(f"a{i + 1}: &a{i + 1} [*a{i}, *a{i}]\n" for i in range(60))
     for text, status, wanted in (
-            ("ttl: 9\npostgresql: {pg_hba: ['host all @interns all reject']}", 4, "without rule 1"),
-            ("postgresql: {pg_hba: [{type: host}]}", 2, "a list of texts"),
-            ("services: {web: {}}", 2, "nothing to take"),
+            ("ttl: 9\npostgresql: {pg_hba: ['host all @interns all reject']}", 4, "rule 1 of pg"),
+            ("postgresql: {pg_hba: [{type: host}]}", 2, "a list of strings"),
+            ("services: {web: {}}", 2, "no settings to import"),
             ("ttl: *lease", 2, "line 1: no value"), (bomb, 2, "64 kB")):
         has_all(run.hactl("settings", "import", put(run, "yml", text), status=status), wanted)
     local = put(run, "yml", "postgresql: {pg_hba: ['host all all ::1/128 md5']}")
-    has_all(run.hactl("settings", "import", "--dry-run", local), "would be accepted",
+    has_all(run.hactl("settings", "import", "--dry-run", local), "change is valid",
             "+ host all all all reject")
     has_all(run.hactl("hba", "load", "--dry-run", "-", input="local all all peer"), "remote ones")
     has_all(run.hactl("edit-config", "--apply", f"{FILES}/playbook.yml", status=4),
@@ -96,6 +96,6 @@ def the_saved_settings_of_another_cluster_apply_and_remove_nothing(run):
     run.hactl("settings", "set", "work_mem=7MB")
     line = "shop.crew = \U0001f469\u200d\U0001f680"
     saved = put(run, "saved", f"# version {before + 23}\n[postgres]\n{line}\n")
-    has_all(run.hactl("settings", "apply", "--force", saved), "never had version")
+    has_all(run.hactl("settings", "apply", "--force", saved), "never had")
     has_all(run.hactl("settings", "show"), line, "work_mem = 7MB")
     run.hactl("settings", "revert", str(before))

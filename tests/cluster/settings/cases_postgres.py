@@ -88,7 +88,7 @@ def restart_pending(run, *options):
     """-> the nodes in the order in which hactl says that it restarted them"""
     said = run.hactl("restart", "--pending", *options, seconds=300)
     check("no restart is pending" in said, said)
-    return re.findall(r"^(\w+), .* was restarted for", said, re.MULTILINE)
+    return re.findall(r"^(\w+), .* was restarted to apply", said, re.MULTILINE)
 
 
 @contextlib.contextmanager
@@ -158,7 +158,7 @@ def a_member_outranks_a_role_and_a_role_moves(run):
     check(server.alive(), "the promoted server was restarted")
     check(not any(wait_read(lab).values()), "a restart is pending")
     said = run.hactl("settings", "set", "max_connections=50", "--role", "standby", status=4)
-    check("one value for all" in said, said)
+    check("the same on all members" in said, said)
     run.hactl("settings", "unset", "work_mem", "temp_buffers")
     run.hactl("settings", "unset", "work_mem", "--role", "standby")
     run.hactl("settings", "unset", "work_mem", "--on", own.name)
@@ -191,8 +191,8 @@ def restarts_are_pending_and_done_in_order(run):
     lab = run.shared()
     primary, names = lab.primary(), [n.name for n in standbys(lab)]
     said = run.hactl("settings", "set", "max_files_per_process=500")
-    check(said.endswith("\nmax_files_per_process will change only when PostgreSQL is restarted; "
-                        "type: hactl restart --pending\n"), said)
+    check(said.endswith("\nmax_files_per_process will change only when PostgreSQL is restarted. "
+                        "To restart it, run: hactl restart --pending\n"), said)
     listed = run.hactl("settings", "list")
     check("primary_conninfo" in listed and max(map(len, listed.splitlines())) <= 110, listed)
     check("sslmode" in run.hactl("settings", "list", "primary_conninfo"), "the value is cut")
@@ -314,7 +314,7 @@ def a_value_that_no_server_starts_with_is_set_aside(run):
     primary, (first, second) = lab.primary(), standbys(lab)
     run.hactl("settings", "set", "work_mem=9MB", "ssl_ca_file=/nowhere.crt",
               "max_files_per_process=500")
-    wait_status(run, "PostgreSQL keeps its previous certificate")
+    wait_status(run, "keeps the previous certificate")
     untouched = [second.postmaster(), primary.postmaster()]
     said = run.hactl("restart", "--pending", status=4, seconds=300)
     check(f"{first.name}: did not start with the new value of ssl_ca_file (rule 600)" in said, said)
@@ -329,7 +329,7 @@ def a_value_that_no_server_starts_with_is_set_aside(run):
     run.hactl("settings", "unset", "work_mem", "ssl_ca_file", "max_files_per_process")
     wait_read(lab)
     wait_status(run, "rule 600", is_there=False)
-    wait_status(run, "PostgreSQL keeps its previous certificate", is_there=False)
+    wait_status(run, "keeps the previous certificate", is_there=False)
     check(restart_pending(run, "--in-place") == [first.name, primary.name],
           "who has the value is not restarted")
 
@@ -436,7 +436,7 @@ def a_node_uses_only_what_its_own_server_accepts(run):
     node.exec("mount", "--bind", "/etc/passwd", library)
     try:
         run.hactl("settings", "set", "session_preload_libraries=auto_explain", "work_mem=9MB")
-        wait_status(run, rf"{node.name}: its PostgreSQL refuses the declared session_preload_lib")
+        wait_status(run, rf"{node.name}: PostgreSQL refuses the configured value of session_pre")
         wait_shown(lab.nodes, "work_mem", "9MB")
         check("could not load library" in page(node)["refusal"], f"{page(node)['refusal']}")
     finally:
@@ -455,9 +455,9 @@ def a_server_that_ignores_reloads_is_named(run):
     path = f"{node.pgdata}/postgresql.conf"
     node.exec("sh", "-c", f"echo 'no_such_setting = 1' >> {path}")
     run.hactl("settings", "set", "work_mem=9MB")
-    wait_status(run, f"{node.name}: its PostgreSQL ignores reloads")
+    wait_status(run, f"{node.name}: PostgreSQL cannot reload its settings")
     said = run.hactl("restart", "--pending", "--timeout", "1", status=1)
-    check(f"{node.name} has not read the newest settings" in said, said)
+    check(f"{node.name} has not loaded the latest settings" in said, said)
     node.exec("sh", "-c", f"grep -v no_such_setting {path} > /tmp/c && cat /tmp/c > {path}")
     wait_shown(lab.nodes, "work_mem", "9MB")
     wait_status(run, "rule 603", is_there=False)
@@ -479,7 +479,7 @@ def the_check_refuses_or_leaves_out_forty_wrong_values(run):
     check(len(WRONG + LEFT_OUT_OF_FILES) >= 40, "the table has shrunk")
     for name, value, _ in LEFT_OUT_OF_FILES:
         status, said = checked(f"{name} = '{value}'\n")
-        check(status == 0 and "left out" in said and name in said, f"{name}: {status} {said}")
+        check(status == 0 and "are ignored" in said and name in said, f"{name}: {status} {said}")
     for name, value, words in WRONG:
         status, said = checked(f"# first\n{name} = '{value}'\n")
         check(status == 1 and words in said and "POSTGRESQL_CONF_FILE=" in said,

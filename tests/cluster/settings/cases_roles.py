@@ -98,8 +98,8 @@ REFUSED = [
     (["roles", "set", "x", "login", "password=hunter2"], "option 2 is unknown"),
     (["roles", "set", "x", "password_file=../ha_secret"], "without a directory"),
     (["roles", "set", "x", "connection_limit=1;DROP"], "0 to 999999"),
-    (["databases", "set", "template1"], "templates cannot be declared"),
-    (["databases", "set", "postgres", "connection_limit=0"], "only extensions"),
+    (["databases", "set", "template1"], "template databases"),
+    (["databases", "set", "postgres", "connection_limit=0"], "can add extensions"),
     (["databases", "set", "x", "owner=replicator"], "owner=replicator"),
     (["databases", "set", "x", "login"], "option 1 is unknown"),
 ]
@@ -142,7 +142,7 @@ def what_cannot_be_made_is_said_and_costs_no_fitness(run):
     said += run.hactl("databases", "set", ODD, f"owner={ODD}", "extension=absent", "extension=cube",
                       status=1)
     check("extension absent: not available" in said, said)
-    check(primary.sql(EXTENSIONS, database=ODD) == "cube public", "the rest was not made")
+    check(primary.sql(EXTENSIONS, database=ODD) == "cube public", "the rest was not performed")
     status = run.hactl("status", "--verbose")  # exit status 0: ready for a failover
     check('Not as declared: database "far": invalid locale name' in status
           and "(rule 621)" in status, status)
@@ -218,14 +218,14 @@ def the_next_primary_keeps_them_and_says_what_cannot_be_changed(run):
     run.hactl("roles", "set", "app", "login", "password_file=app")
     run.hactl("databases", "set", "shop", "owner=app", "locale=C")
     said = run.hactl("databases", "set", "shop", "locale=C.UTF-8", status=1)
-    check("locale C.UTF-8: the database exists with C" in said, said)
+    check("locale C.UTF-8: the database already exists with C" in said, said)
     said = run.hactl("databases", "set", "shop", "encoding=LATIN1", status=1)
-    check("encoding LATIN1: the database exists with UTF8" in said, said)
+    check("encoding LATIN1: the database already exists with UTF8" in said, said)
     said = run.hactl("databases", "set", "shop", "extension=earthdistance", status=1)
     check("it requires cube" in said, said)
     give_secret(lab, "wide", "\uff21 wide letter")
     said = run.hactl("roles", "set", "app", "password_file=wide", status=1)
-    check("SCRAM normalizes" in said, said)
+    check("SCRAM would change" in said, said)
     run.hactl("roles", "set", "app", "login", "password_file=app")
     run.hactl("databases", "set", "shop", "owner=app")
 

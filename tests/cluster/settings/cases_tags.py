@@ -78,7 +78,7 @@ def tags_count_at_once_and_show_everywhere_or_are_refused(run):
     run.hactl("tags", "set", b.ip, "nofailover=on")
     wait_http(a, "/replica", 503)
     labs.wait_for("the verdict",
-                  lambda: "tagged nofailover" in primary.status()["readiness"]["text"])
+                  lambda: "the tag nofailover" in primary.status()["readiness"]["text"])
     said = run.hactl("status", status=5)
     check(f"Tags of {b.name}: nofailover=true" in said, said)
     run.hactl("tags", "unset", a.name, "nosync", "priority", "dc", "nofailover", "noloadbalance")
@@ -124,7 +124,7 @@ def a_deployment_makes_tags_of_labels_and_removes_only_those(run):
     said = run.hactl("settings", "show")
     check("label.rack" in said and "doc.later" not in said, f"labels must outlast both: {said}")
     said = run.hactl("tags", "unset", b.name, "rack", status=REFUSED)
-    check("label of the node" in said, said)
+    check("Docker node label" in said, said)
     done = deploy_labels(lab, f"{a.ip}/priority=high")
     check(done.returncode == REFUSED and "priority=high" in done.stderr, done.stderr)
     check(deploy_labels(lab, "none").returncode == 0, "all labels are removed")
@@ -143,7 +143,7 @@ def a_cascaded_standby_holds_nothing_on_the_primary_falls_back_and_returns(run):
     run.hactl("tags", "set", b.name, f"upstream={a.name}")
     wait_sql(b, SENDER, a.ip)
     check(slot_of(b) not in primary.sql("SHOW synchronous_standby_names"), "it left the set first")
-    wait_member(primary, b, unfit="it is tagged upstream", rule=660)
+    wait_member(primary, b, unfit="it has the tag upstream", rule=660)
     check(b.http("/replica")[0] == 503, "it gets no reads unasked")
     run.hactl("tags", "set", b.name, "noloadbalance=false")
     wait_http(b, "/replica", 200)
@@ -179,7 +179,7 @@ def drop_behind_a_delay(run, primary, node):
 
 
 def check_still_delayed(primary, node, logged):
-    wait_member(primary, node, state="delayed", rule=662, unfit="it is tagged delay")
+    wait_member(primary, node, state="delayed", rule=662, unfit="it has the tag delay")
     check(node.sql("SELECT count(*) FROM precious") == "100", "it still has the rows")
     check(not any(d["address"] == node.ip for d in primary.drift()), "it is no alarm")
     for event in ("ev=clone", "ev=rewind", "ev=postgres_kill"):
@@ -263,7 +263,7 @@ def a_base_backup_is_taken_from_the_standby_that_is_tagged_clonefrom(run):
             r"copying from (\S+),", b.log_text()[logged:]), 60)[1]
 
     def is_whole():
-        return "the new data are streaming" in b.log_text().rpartition("copying from")[2]
+        return "rebuilt standby is streaming" in b.log_text().rpartition("copying the database")[2]
     run.hactl("tags", "set", a.name, "clonefrom=true")
     run.hactl("tags", "set", b.name, "nosync=true")
     wait_not_counted(primary, b)

@@ -1,6 +1,6 @@
 """Settings that must be refused: (name, value, what the refusal has to say)."""
 
-OWNED = "the agent owns"
+OWNED = "Hawser manages this setting"
 # In a file, which may be another server's, these are named and left out instead.
 LEFT_OUT_OF_FILES = (
     ("port", "5433", OWNED),
@@ -14,7 +14,7 @@ LEFT_OUT_OF_FILES = (
     ("max_wal_senders", "2", "at least 10"),
     ("max_replication_slots", "0", "at least 10"),
 )
-INCLUDE = ("include", "/etc/passwd", "write the settings themselves")  # a file may have one
+INCLUDE = ("include", "/etc/passwd", "write its settings here")  # a file may have one
 WRONG = (
     # names
     ("shared_bufers", "1GB", 'unrecognized configuration parameter "shared_bufers"'),
@@ -46,7 +46,7 @@ WRONG = (
     ("lc_monetary", "xx_YY", 'invalid value for parameter "lc_monetary": "xx_YY"'),
     # right by themselves, but no server starts with them
     ("shared_buffers", "8000GB", "MB of memory"),
-    ("max_connections", "3", "more than superuser_reserved_connections"),
+    ("max_connections", "3", "higher than superuser_reserved_connections"),
     ("shared_preload_libraries", "pg_stat_statments", "there is no pg_stat_statments.so"),
     ("session_preload_libraries", "auto_explian", "there is no auto_explian.so"),
     ("local_preload_libraries", "auto_explain", "there is no auto_explain.so"),

@@ -32,7 +32,7 @@ rm own.so"""
 
 def loses_nothing(i, writers):
     """From the cut-over on. -> the new primary"""
-    i.cut_over("nothing is lost")
+    i.cut_over("no data was lost")
     primary = i.lab.wait_primary()
     writers.wait_acks(labs.boottime_ns(), primary.ip)
     acks = writers.stop()
@@ -65,7 +65,7 @@ def a_server_without_tls_is_imported_under_writers(run):
     writers = i.write()
     i.deploy()
     i.at_member(CHECK, "HA_SOURCE_SSLMODE=disable", status=1, HA_SOURCE_SSLMODE="require")
-    i.at_member(CHECK, "lines that hactl import sql prints", status=1)
+    i.at_member(CHECK, "that `hactl import sql` prints", status=1)
     i.at_member("hactl import status", "silent", status=1)
     sends_no_clear_password(i)
     i.let_in()
@@ -73,7 +73,7 @@ def a_server_without_tls_is_imported_under_writers(run):
     i.wait_following()
     primary = loses_nothing(i, writers)
     mark(primary, "imported", *i.lab.nodes)
-    i.at_member(CUTOVER, "follows no other one", status=4)
+    i.at_member(CUTOVER, "nothing to cut over", status=4)
     i.at_source("pg_ctl restart")
     check(i.source.sql("SELECT pg_is_in_recovery()") == "t", "a restart has made it a primary")
 
@@ -92,7 +92,7 @@ def a_check_says_all_that_a_server_like_debians_must_change(run):
     mark(i.source, "first")
     i.deploy()
     i.at_member(f"{CHECK} --user admin", "cannot be verified", "HA_SOURCE_SSLMODE=require",
-                "nothing else was checked", status=1, PGPASSWORD=i.lab.secret("superuser"))
+                "checks were skipped", status=1, PGPASSWORD=i.lab.secret("superuser"))
     said = i.at_member(
         f"{CHECK} --user admin", "set wal_level = replica",
         "raise max_wal_senders", "POSTGRES_USER=admin", "/own on every member", "work_mem='12MB'",
@@ -131,7 +131,7 @@ def a_cutover_without_proof_is_refused(run):
     def refuses(text, typed=None, **env):
         end(typed or i.begin(CUTOVER, **env), text, status=4)
         check(i.member.status()["site"]["role"] == "standby", "the cluster is promoted")
-    refuses("still takes writes")
+    refuses("still accepts writes")
     i.at_member(CUTOVER, "allowed: verify-full", status=2, HA_SOURCE_SSLMODE="prefer")
     i.at_member(CUTOVER, "STANDBY_OF is not set", status=2, STANDBY_OF="")
     i.at_member("hactl import status --wait", "usage", status=2)
@@ -146,15 +146,15 @@ def a_cutover_without_proof_is_refused(run):
     i.whole.cut(i.source)
     i.at_source("pg_ctl start")
     mark(i.source, "unseen")
-    refuses("may be taking writes unseen", waiting)
+    refuses("might still be accepting writes", waiting)
     i.at_source(f"pg_ctl stop -m immediate; {AS_STANDBY}")
     i.whole.heal()
-    refuses("no primary that was shut down cleanly")
+    refuses("not a primary that was shut down cleanly")
 
     i.at_source("pg_ctl promote")
     mark(i.source, "untouched")
     i.at_source(commands("5. Cut over")[1])
-    i.at_member(CUTOVER, "nothing is lost")
+    i.at_member(CUTOVER, "no data was lost")
     check(marks(i.lab.wait_primary()) == ["unseen", "untouched"], "a row is lost")
 
 
@@ -171,7 +171,7 @@ def what_cannot_be_followed_goes_by_a_dump(run):
     i.source.sql("ALTER FUNCTION version() RENAME TO real_version",
                  "CREATE FUNCTION pg_catalog.version() RETURNS text LANGUAGE sql AS $$"
                  "SELECT replace(real_version(), 'linux-gnu', 'linux-musl')$$")
-    i.at_member(f"{CHECK} -U postgres", "another C library", "pg_dumpall", **as_superuser)
+    i.at_member(f"{CHECK} -U postgres", "the C library glibc", "pg_dumpall", **as_superuser)
 
     i.at_source('pg_ctl stop; rm -r "$PGDATA"')
     i.bin = f"{majors.provide(labs.PG_MAJOR + 1)[0]}/bin"
@@ -231,7 +231,7 @@ def a_cluster_of_patroni_is_imported_after_its_switchover(run):
     i.deploy()
     i.let_in()
     i.wait_following()
-    i.at_member(CHECK, "Patroni runs there", "can be imported")
+    i.at_member(CHECK, "managed by Patroni", "can be imported")
 
     i.at_source(f"patronictl switchover --force --candidate {other.ip}")
     wait_for("Patroni's switchover", other.is_writable, 60, every=0.3)
@@ -239,7 +239,7 @@ def a_cluster_of_patroni_is_imported_after_its_switchover(run):
     mark(i.source, "switched", *i.lab.nodes)
     i.wait_following()
     writers = i.write()
-    i.at_member(f"{CUTOVER} --wait", "stop Patroni on all its nodes", status=4)
+    i.at_member(f"{CUTOVER} --wait", "stop Patroni on all of its", status=4)
     i.at_source(pause)
     for n in i.sources:
         n.stop_agent()

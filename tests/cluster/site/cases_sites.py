@@ -73,10 +73,10 @@ def sites_change_roles(run):
     mark(promoted, "lost")
     wait_rule(s.a, 778)
     said = hactl(s.a, "promote-cluster", status=4)
-    check("lost is what the other site wrote" in said and "last answered" in said, said)
+    check("loses what the other site wrote" in said and "last responded" in said, said)
     takes_no_writes(s.a)
     follow(s.a, "site_not_followed", after=lambda _: check(
-        "lost is what" in hactl(s.a, "promote-cluster", "--force"), "the loss is not said"))
+        "loses what" in hactl(s.a, "promote-cluster", "--force"), "the loss is not said"))
     mark(primary, "third")
     s.connect()
     wait_rule(s.a, 787)  # nothing but a person fences the other site
@@ -133,7 +133,7 @@ def only_hactl_changes_the_role(run):
     s, primary, leader = following(run, 1, 1)
     check(leader.sql("SELECT pg_promote(false)") == "t", "pg_promote() is not taken")
     wait_for("the server's end", lambda: takes_no_writes(s.b) or
-             "in a cluster that follows another one" in leader.log_text())
+             "is a standby of another site" in leader.log_text())
     wait_following(s.b, primary)
 
     leader.stop_agent()
@@ -260,7 +260,7 @@ def demote(lab, repository):
     last = primary.sql("SELECT pg_walfile_name(pg_current_wal_insert_lsn())")
     said = hactl(lab, "demote-cluster")
     check(archived(repository, primary, last) or
-          "archive lacks" in said and "ev=archive_hole" in primary.log_text(),
+          "was not archived" in said and "ev=archive_hole" in primary.log_text(),
           f"{last} is not archived, and nobody says so: {said}")
     lsn = re.search(r"archive lacks the WAL from (\S+)/(\S+) on", said)
     if lsn:
@@ -330,13 +330,13 @@ def backups_gateways_and_a_reader_go_through_a_demotion(run):
         mark(gateway, gateway.name, *s.a.nodes)
     wait_backup(primary)
     check("replayed to" in hactl(s.a, "backups", "drill"), "the drill")
-    check("no hole" in hactl(s.a, "backups", "verify"), "the archive")
+    check("no WAL is missing" in hactl(s.a, "backups", "verify"), "the archive")
 
     # A segment far ahead, and so a hole after the next backup.
     path = max(archived(repository, primary, "0" + "?" * 23))
     name = os.path.basename(path)
     os.link(path, f"{os.path.dirname(path)}/{name[:16]}{int(name[16:24], 16) + 99:08X}{name[24:]}")
-    check("after it the archive lacks" in hactl(s.a, "backups", "init"),
+    check("after that backup the WAL archive is missing" in hactl(s.a, "backups", "init"),
           "a first backup hides a hole after it")
 
 

@@ -80,7 +80,7 @@ def hactl(lab, *args, status=0):
     """What it has printed. On a starved machine no agent may answer in time."""
     for _ in range(5):
         done = lab.hactl(*args, "--timeout", f"{120 * labs.stretch():.0f}", seconds=120)
-        if "no agent answers" not in done.stderr:
+        if "no agent responds" not in done.stderr:
             break
     said = done.stdout + done.stderr
     check(done.returncode == status, f"hactl {' '.join(args)}: {done.returncode}: {said}")
@@ -141,5 +141,5 @@ def switch(old, new, said=None):
     check(after, "demote-cluster names no last record")
     takes_no_writes(old)
     said = hactl(new, "promote-cluster", "--after", after[1])
-    check(f"replayed the record {after[1]}, so nothing is lost if" in said, said)
+    check(f"all changes up to {after[1]}, so no data is lost unless" in said, said)
     return new.wait_primary()
