@@ -11,7 +11,7 @@ asking=() # the processes that answer questions
 
 # The limit is that of hadeploy. A dump that was named by mistake is not copied first.
 copy_within_limit() {
-    head -c $((2 ** 20 + 1)) <"$1" >"$2"
+    head -c $((2 ** 20 + 1)) <"$1" >"$2" || die "$1 could not be read completely, so nothing was changed"
     [ "$(wc -c <"$2")" -le $((2 ** 20)) ] || die "$1: the file is too large (the limit is 1 MB)"
 }
 
