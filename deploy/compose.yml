@@ -36,6 +36,7 @@ x-database: &database
     HA_DIVERGED: ${HA_DIVERGED:-}
     HA_STANDBY_READS: ${HA_STANDBY_READS:-fresh}
     HA_LEASE_MS: ${HA_LEASE_MS:-2000}
+    HACTL_TZ: ${HACTL_TZ:-}
     PGPOOL_HOSTS: 10.74.20.20
     HA_CLUSTER_FILE: /var/lib/hawser-cluster/id
     POSTGRES_PASSWORD_FILE: /run/secrets/superadmin_pass

@@ -99,6 +99,7 @@ write_first_file() {
     ask_for_receivers
     end_if_faulty
     load_release
+    find_time_zone
     decide_on_draft first_settings
     [ -z "${option[registry]}" ] || decide_on_draft push
     put_repository

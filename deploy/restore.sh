@@ -11,7 +11,14 @@ set_restore_target() {
     [ -z "${option[restore_to]}" ] || die "restore: allowed: one of --time, --lsn and --latest"
     [[ $1 != --lsn || $2 = */* ]] || die "--lsn $2: allowed: a position such as 0/3000060"
     option[restore_by]=$1 option[restore_to]=$2
-    option[zone]=$(readlink /etc/localtime || cat /etc/timezone 2>/dev/null) || true
+    find_time_zone
+}
+
+# The name of this machine's time zone, such as Europe/Madrid; '' if its files do not tell.
+find_time_zone() {
+    option[zone]=$(readlink /etc/localtime) || true
+    [[ ${option[zone]} = *zoneinfo/* ]] || option[zone]=$(readlink -f /etc/localtime) || true
+    [[ ${option[zone]} = *zoneinfo/* ]] || option[zone]=$(cat /etc/timezone 2>/dev/null) || true
     option[zone]=${option[zone]##*zoneinfo/}
 }
 

@@ -42,6 +42,7 @@ services:
       HA_HTTP_OPERATORS: ${HA_HTTP_OPERATORS:-}
       HA_LOG_LEVEL: ${HA_LOG_LEVEL:-info}
       HA_LOG_FORMAT: ${HA_LOG_FORMAT:-plain}
+      HACTL_TZ: ${HACTL_TZ:-}
     # For root alone: PostgreSQL's user, and so SQL, must not read them. Docker's default is 0444.
     secrets:
       - {source: ha_secret, target: ha_secret, mode: 0400}

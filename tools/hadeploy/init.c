@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "tools/hactl/common/typed_time.h"
 #include "tools/hadeploy/deployment.h"
 
 #define DATABASES_MAX 5
@@ -142,6 +143,25 @@ put_local_gateways(const struct deployment *d)
     return n;
 }
 
+/* TZ is not written, because it has more effects. PostgreSQL would take it as the default zone of
+ * all sessions, which shifts what applications store in a timestamp without time zone. pgBackRest
+ * would name backups by it, and refuses a name that is earlier than the last one. */
+static void
+put_time_zone(void)
+{
+    const char *zone = get_or("HACTL_TZ", get_or("TZ", get("zone")));
+
+    if (typed_time_knows_zone(zone)) {
+        put_line("HACTL_TZ", zone);
+        TELL("say the commands read a time without a zone in %s (HACTL_TZ)", zone);
+    } else {
+        put_line("HACTL_TZ", "Etc/UTC");
+        TELL("warn the name of this machine's time zone is not known, so the commands read a time "
+             "without a zone in UTC. To change that, set HACTL_TZ in hawser.env to a name such as "
+             "Europe/Madrid");
+    }
+}
+
 void
 verb_first_settings(struct deployment *d)
 {
@@ -152,6 +172,7 @@ verb_first_settings(struct deployment *d)
     const bool has_retention = *fact(d->extras, "PGBACKREST_REPO1_RETENTION_FULL") != '\0';
 
     put_line("HA_FAILOVER", get("failover"));
+    put_time_zone();
     for (char **line = lines_of(part("starting-settings")->text); *line != NULL; line++) {
         char **row = items(*line);
 

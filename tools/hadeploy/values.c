@@ -9,6 +9,7 @@
 #include "base/names.h"
 #include "base/system/address.h"
 #include "base/units.h"
+#include "tools/hactl/common/typed_time.h"
 #include "tools/hadeploy/hadeploy.h"
 
 #define ALL "pgpool pgbouncer both haproxy"
@@ -169,6 +170,10 @@ check_values(void)
         } else if (matches(value, RULES[i].pattern + is_negated) == is_negated) {
             TELL("fault %s=%s: %s", RULES[i].name, value, RULES[i].otherwise);
         }
+    }
+    if (*get("HACTL_TZ") != '\0' && !typed_time_knows_zone(get("HACTL_TZ"))) {
+        TELL("fault HACTL_TZ=%s: no such time zone; allowed: a name such as Europe/Madrid",
+             get("HACTL_TZ"));
     }
     check_size("HAWSER_MEMORY", "300MB", "4GB or 1536MB");
     check_size("HAWSER_LOG_SIZE", "1MB", "100MB or 1GB");

@@ -53,6 +53,7 @@ MISTAKES = (
     ("PGPOOL_PORT=99999", "allowed: 1 to 65535"),
     ("PGPOOL_NUM_INIT_CHILDREN=many", "PGPOOL_NUM_INIT_CHILDREN=many"),
     ("TZ=Europe/Madird", "no such time zone"),
+    ("HACTL_TZ=Europe/Madird", "no such time zone"),
     ("HAWSER_DATABASE_IMAGE=absent", "no such image"))
 
 

@@ -1,0 +1,48 @@
+"""A time means the same moment for deploy/hawser and for hactl in each member's container."""
+from local_gateways import INIT, with_nodes
+import rotations
+
+RESTORE = "restore --from /mnt/old --time 2026-07-01T14:30"
+
+
+def in_zone(zone):
+    """The variables that give deploy/hawser a machine in that time zone."""
+    return {"BASH_FUNC_readlink%%":
+            f'() {{ [ "${{*: -1}}" = /etc/localtime ] && echo ../usr/share/zoneinfo/{zone} '
+            '|| command readlink "$@"; }'}
+
+
+def init_records_the_zone_for_all_managers_and_members():
+    with with_nodes("a", "b", "c") as swarm:
+        swarm.state["nodes"][-1]["Spec"]["Labels"] = {"database": "false", "witness": "true"}
+        swarm.hawser(INIT, **in_zone("Asia/Kolkata"))
+        swarm.hawser("deploy --witness")
+        for service in "database", "witness":
+            if swarm.variables(service).get("HACTL_TZ") != "Asia/Kolkata":
+                yield f"{service} has {swarm.variables(service)}"
+        if swarm.variables()["TZ"] != "Etc/UTC":
+            yield "PostgreSQL and pgBackRest get another time zone"
+        said = swarm.hawser(RESTORE, "founds a new cluster", **in_zone("America/Chicago"))
+        if "14:30:00 IST (UTC+05:30), " not in said or " ago\n" not in said:
+            yield f"a manager in another zone: {said}"
+
+
+def init_records_utc_for_a_zone_that_the_image_lacks():
+    with with_nodes("a", "b", "c") as swarm:
+        said = swarm.hawser(INIT, **in_zone("Mars/Olympus"))
+        if "HACTL_TZ=Etc/UTC\n" not in (swarm.dir / "env").read_text() or "HACTL_TZ" not in said:
+            yield said
+
+
+def an_installation_without_a_zone_keeps_that_of_the_manager():
+    with rotations.deployed() as swarm:
+        said = swarm.hawser(RESTORE, "founds a new cluster", **in_zone("Europe/Madrid"))
+        if "14:30:00 CEST (UTC+02:00), " not in said or " ago\n" not in said:
+            yield said
+        if swarm.variables()["HACTL_TZ"]:
+            yield "the containers get a zone that nobody has chosen"
+
+
+CHECKS = (init_records_the_zone_for_all_managers_and_members,
+          init_records_utc_for_a_zone_that_the_image_lacks,
+          an_installation_without_a_zone_keeps_that_of_the_manager)
