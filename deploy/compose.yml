@@ -1,5 +1,5 @@
 # Three database nodes and a gateway on one machine, to try Hawser or to develop against it:
-# docs/install/compose.md. One machine is not highly available; docs/install/swarm.md is for real data.
+# docs/install/compose.md. One machine is not highly available. For real data, see docs/install/swarm.md.
 #
 #   docker compose -f deploy/compose.yml up -d
 #   docker compose -f deploy/compose.yml exec db1 hactl status
@@ -45,7 +45,8 @@ x-database: &database
     HA_OBSERVER_SECRET_FILE: /run/secrets/observer_secret
     HA_OPERATOR_SECRET_FILE: /run/secrets/operator_secret
     HA_BREAKGLASS_SECRET_FILE: /run/secrets/breakglass_secret
-  # The secrets' volume has the starting settings. One that is older than 0.4.0 has none, and keeps its policy.
+  # The starting settings are stored in the secrets' volume. A volume from before 0.4.0 has none, so its
+  # behaviour does not change.
   command:
     - sh
     - -ec
@@ -57,7 +58,7 @@ x-database: &database
   restart: unless-stopped
 
 services:
-  # Creates the missing secrets with random content, and ends. The gateway gets two of them.
+  # Creates the missing secrets with random content, and exits. The gateway gets two of them.
   secrets:
     <<: *confined
     image: ${HAWSER_DATABASE_IMAGE:-hawser-database}

@@ -25,7 +25,7 @@ PGPOOL_NETWORK_PORT=5432'
 is_example() {
     local nodes
     grep -qsE $'^PRIMARY_IP=192\\.0\\.2\\.11\r?$' "${option[env_file]}" || return
-    nodes=$(ask_objects node) || die "Swarm does not tell its nodes"
+    nodes=$(ask_objects node) || die "the list of Swarm nodes could not be read"
     [[ $nodes != *\"192.0.2.11[\":]* ]]
 }
 has_own_file() { [ -e "${option[env_file]}" ] && ! is_example; }
@@ -33,7 +33,7 @@ has_own_file() { [ -e "${option[env_file]}" ] && ! is_example; }
 # Sets the option $1 from the terminal, unless a flag has. $2: the question. $3: that flag, with its values.
 ask_user() {
     if [ -z "${option[$1]}" ] && ! [[ -t 0 && -t 2 ]]; then
-        fault "there is no terminal to ask at, so give $3"
+        fault "init cannot ask questions without a terminal. Add the option $3"
         return
     fi
     doing ''
@@ -50,7 +50,8 @@ replace_line() {
 
 # The standard input has lines to begin with.
 begin_draft() {
-    draft=$(mktemp "${option[env_file]}.XXXXXX") || die "${option[env_directory]}: no file can be written there"
+    draft=$(mktemp "${option[env_file]}.XXXXXX") ||
+        die "${option[env_directory]}: cannot create a file in this directory"
     cat >"$draft"
     read_files "$draft"
 }
@@ -60,8 +61,8 @@ name_new_stack() {
     STACK=$(peek STACK)
     if [ -n "$STACK" ]; then put STACK "$STACK"; else STACK=hawser; fi
     ! docker service inspect "${STACK}_database" >/dev/null 2>&1 ||
-        die "the stack $STACK exists, so this is no new installation; nothing was changed. This prints its" \
-            "file: $(me deployed). For a second stack, put STACK=NAME before this command"
+        die "the stack $STACK already exists, so nothing was changed. To create a second stack, put STACK=NAME before" \
+            "this command. To print the settings of the existing stack, run: $(me deployed)"
 }
 
 own_lines() {
@@ -85,7 +86,7 @@ keep_draft() {
     sync "$draft"
     if [ -e "${option[env_file]}" ]; then
         cp --backup=numbered "${option[env_file]}" "${option[env_file]}.example"
-        say "the list of all variables is now ${option[env_file]}.example"
+        say "the example file, which lists all variables, is kept as ${option[env_file]}.example"
     fi
     mv "$draft" "${option[env_file]}"
     draft=''
@@ -123,8 +124,9 @@ keep_first_file() {
     [[ -z ${option[failover]} || $(peek HA_FAILOVER) = "${option[failover]}" ]] || name=HA_FAILOVER
     [[ -z $backup || $(peek HA_BACKUP) = "${backup#none}" ]] || name=HA_BACKUP
     [ -z "$name" ] ||
-        die "${option[env_file]} exists, has another $name, and is never overwritten. Edit it, or move it away"
-    say "${option[env_file]} exists, and stays as it is"
+        die "${option[env_file]} already exists with a different $name, and init never overwrites it. Edit the file," \
+            "or rename it and run init again"
+    say "${option[env_file]} already exists, and is kept unchanged"
     load_release
     decide distribute brings=images,unless_pulled
 }
@@ -132,12 +134,13 @@ keep_first_file() {
 init() {
     option[trusts_new_hosts]=1 option[registry]=${option[registry]%/}
     [[ ${option[failover]} = @(|auto|declared) ]] || die "--failover ${option[failover]}: allowed: auto, declared"
-    [ -z "${option[env_py]}" ] || die "--env-py: not for init; docs/install/migasfree.md has the steps"
-    ask_swarm || die "${option[lost]}. docs/install/swarm.md, step 1, makes one"
+    [ -z "${option[env_py]}" ] || die "init does not take --env-py. To install with an env.py, see" \
+        "docs/install/migasfree.md"
+    ask_swarm || die "${option[lost]}. To create a Swarm, see docs/install/swarm.md"
     if has_own_file; then keep_first_file; else write_first_file; fi
     decide look_at_managers
     decide secrets
     decide check
     decide distribute brings=files
-    say "next: $(me deploy --wait)${option[gateway]:+ --gateway ${option[gateway]}}"
+    say "next, deploy the stack: $(me deploy --wait)${option[gateway]:+ --gateway ${option[gateway]}}"
 }

@@ -8,8 +8,8 @@ former_cluster='' # that this command has stopped
 has_new_file=''
 
 set_restore_target() {
-    [ -z "${option[restore_to]}" ] || die "restore: allowed: one of --time, --lsn and --latest"
-    [[ $1 != --lsn || $2 = */* ]] || die "--lsn $2: allowed: a position such as 0/3000060"
+    [ -z "${option[restore_to]}" ] || die "restore: use only one of --time, --lsn and --latest"
+    [[ $1 != --lsn || $2 = */* ]] || die "--lsn $2: the value must be a WAL position such as 0/3000060"
     option[restore_by]=$1 option[restore_to]=$2
     find_time_zone
 }
@@ -30,7 +30,8 @@ archive_last_commits() {
     segment=$({ as_superuser "SET statement_timeout = '10s'; SET synchronous_commit = local; SELECT txid_current()" &&
         as_superuser "SELECT pg_walfile_name(pg_switch_wal())"; } 2>/dev/null | tail -n 1) || return 0
     until [[ $(as_superuser "SELECT count(*) FROM pg_stat_archiver WHERE last_archived_wal >= '$segment'") != 0 ]]; do
-        [ "$SECONDS" -lt "$until" ] || { warn "the last commits are not archived yet"; break; }
+        [ "$SECONDS" -lt "$until" ] || { warn "the latest commits have not reached the backup repository yet, so a" \
+            "restore might not include them"; break; }
         sleep 0.5
     done
 }
@@ -38,14 +39,15 @@ archive_last_commits() {
 # $1: the databases' image. Without $2, a newer cluster that descends from this one is a refusal.
 check_restore() {
     local said options
-    doing "looking for that time in $HA_RESTORE_FROM"
+    doing "checking that the backups in $HA_RESTORE_FROM cover the restore target"
     find_repository_options "$HA_RESTORE_FROM"
     said=$(TRIAL_SECONDS=0 try_in_task restore --constraint 'node.labels.database!=false' "${options[@]}" \
         --entrypoint sh "$1" -c "$WITH_SECRETS" sh /usr/lib/hawser/habackup \
         --repository "$HA_RESTORE_FROM" --target "$HA_RESTORE_TO" \
         --cluster "$HA_RESTORE_CLUSTER" --timeline "$HA_RESTORE_TIMELINE" ${2:+--chosen yes} \
         --bin-dir /usr/lib/hawser/postgresql check) ||
-        die "${said:-no task has looked into the repository}"$'\n'"hawser: nothing was stopped or deployed"
+        die "${said:-the task that checks the backup repository did not run}"$'\n'"hawser: nothing was stopped or" \
+            "deployed"
 }
 
 # Earlier releases refuse here, so silence is no consent.
@@ -53,8 +55,8 @@ demand_consent() {
     local answer=''
     doing ''
     [ -z "${option[force]}" ] || return 0
-    [[ -t 0 && -t 2 ]] || die "$1; nothing was changed. With --force it goes on, and keeps the former volumes"
-    read -r -t 300 -p "hawser: $1. Go on? [y/N] " answer || true
+    [[ -t 0 && -t 2 ]] || die "$1. Nothing was changed. To continue, add --force. The current volumes are kept"
+    read -r -t 300 -p "hawser: $1. Continue? [y/N] " answer || true
     [[ $answer = [yY]* ]] || die "aborted; nothing was changed"
 }
 
@@ -62,7 +64,8 @@ demand_consent() {
 keep_declared_settings() {
     [ -z "$saved_settings" ] || return 0
     need_session
-    hactl_in_session settings show </dev/null >"$scratch/settings" || die "the agents do not show their settings"
+    hactl_in_session settings show </dev/null >"$scratch/settings" ||
+        die "the cluster's settings could not be read from the agents"
     saved_settings=${option[env_file]}.settings
     (umask 077 && sed '1{/^# version /d}' "$scratch/settings" >"$saved_settings")
 }
@@ -74,16 +77,19 @@ keep_kinds_of_services() { option[gateway]=$1 option[witness]=$2; }
 move_to_volume() {
     local service until=$((SECONDS + 180)) file=${option[env_file]}
     local back="docker stack rm $STACK, set HAWSER_VOLUME=$2${3:+ and HA_CLUSTER_ID=$3}, and deploy"
-    [[ -f $file && -w $file ]] || die "$file must get the new volume's name, and cannot be written; nothing was changed"
+    [[ -f $file && -w $file ]] || die "the restore must write the new volume's name to $file, but the file is not" \
+        "writable. Nothing was changed"
     refuse_masked_settings
     end_session
-    doing "stopping the former cluster"
+    doing "stopping the current cluster"
     for service in $4; do remove service "$service"; done
     while [[ -n $(database_here) && $SECONDS -lt $until ]]; do sleep 0.5; done
     sed -i --follow-symlinks -E 's/^\s*(export\s+)?HAWSER_VOLUME\s*=/#&/' "$file"
     printf '\n# The way back from this restore: %s.\nHAWSER_VOLUME=%s\n' "$back" "$1" >>"$file"
-    say "the volume $2 stays on each node, and $file has the new one. The way back: $back"
-    [ -z "$3" ] || say "to try another time instead, add --cluster ${HA_RESTORE_CLUSTER:-$3}"
+    say "the old data stays in the volume $2 on each node, and $file now specifies the new volume. You can undo this" \
+        "restore. The way back: $back"
+    [ -z "$3" ] || say "to restore to a different time instead, run restore again with --cluster" \
+        "${HA_RESTORE_CLUSTER:-$3}"
     read_files
     former_cluster=$3 has_new_file=1
 }
@@ -112,24 +118,24 @@ wait_restored() {
             echo "Restored: ${seen[restored]}"
             return 0
         elif [ -n "${seen[is_restore_ignored]:-}" ]; then
-            die "nothing was restored: the volumes of $STACK have data already, and these are in service now;" \
-                "repeat this command to restore beside them"
+            die "nothing was restored, because the volumes of $STACK already contain data, and the cluster is running" \
+                "with that data. To restore into new volumes, run this command again"
         elif [ -n "${failure:=${seen[initdb_failure]:-}}" ]; then
             echo "$failure" >&2
-            die "the restore fails, and is tried again every 30 s. The whole reason: $(me logs)." \
-                "Repeat this command with other options or variables"
+            die "the restore failed, and is retried every 30 s. You can run this command again with other options or" \
+                "variables. To see the full error, run: $(me logs)"
         elif [ -n "${seen[cluster_id]}" ]; then
             silent_since=$SECONDS
         elif [ $((SECONDS - silent_since)) -ge 600 ]; then
             tell_tasks
-            die "the agents have founded no cluster: $(me status)"
+            die "the agents have not created a cluster within ten minutes. To find the cause, run: $(me status)"
         fi
         meanwhile 2
     done
 }
 
 restore() {
-    [ -n "${option[restore_to]}" ] || die "restore [--from REPOSITORY], with --time TIME, --lsn LSN or --latest"
+    [ -n "${option[restore_to]}" ] || die "usage: restore [--from REPOSITORY], with --time TIME, --lsn LSN or --latest"
     ask_swarm || true
     if [[ -f ${option[from]} || -p ${option[from]} || -f ${option[from]}/format ]]; then
         prepare_restore_from_file
@@ -140,10 +146,13 @@ restore() {
     fi
     option[wait]='' # that would give up after ten minutes
     decide restore
-    say "restoring; an interruption here does not stop it: $(me status)"
+    say "the restore has started, and continues even if you interrupt this command. To see the progress, run:" \
+        "$(me status)"
     wait_restored
     rm -f "${option[env_file]}.settings"
     [ -n "$has_new_file" ] || return 0
-    (decide distribute brings=files) || warn "the other managers lack the new file: $(me distribute)"
-    warn "a saved file leads to the former cluster's backups, and not to this one's; write a new one: $(me save FILE)"
+    (decide distribute brings=files) ||
+        warn "the new settings file could not be copied to all other managers. To try again, run: $(me distribute)"
+    warn "a file that you saved earlier refers to the backups of the old cluster, not to those of the restored one." \
+        "To write a new file, run: $(me save FILE)"
 }

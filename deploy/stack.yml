@@ -1,7 +1,7 @@
 # PostgreSQL, highly available, on a Docker Swarm: docs/install/swarm.md.
 #
-# deploy/hawser takes the variables from hawser.env, adds those that it works out, and deploys. By
-# hand: the same variables in the environment, then `docker stack deploy -c deploy/stack.yml NAME`.
+# deploy/hawser reads the variables from hawser.env, adds computed ones, and deploys. To deploy without
+# it, export the same variables, then run `docker stack deploy -c deploy/stack.yml NAME`.
 version: "3.8"
 
 # MEMBERS_PRIMARY_IP and MEMBERS_REPLICAS_IP are PRIMARY_IP and REPLICAS_IP as they were when the set
@@ -113,7 +113,7 @@ services:
       PGPOOL_PCP_PORT: ${PGPOOL_PCP_PORT:-}
       PCP_USER: ${PCP_USER:-}
       PCP_PASSWORD_FILE: /run/secrets/pcp_pass
-    # For root alone: PostgreSQL's user, and so SQL, must not read them. Docker's default is 0444.
+    # Only root may read these secrets, so that SQL cannot read them. Docker's default is 0444.
     secrets:
       - {source: superadmin_pass, target: superadmin_pass, mode: 0400}
       - {source: replication_pass, target: replication_pass, mode: 0400}
@@ -123,26 +123,26 @@ services:
       - {source: breakglass_secret, target: breakglass_secret, mode: 0400}
       - {source: pooler_secret, target: pooler_secret, mode: 0400}
       - {source: pcp_pass, target: pcp_pass, mode: 0400}
-    # All that the agent may do beyond its user's rights: it gives files to PostgreSQL's user, reads
-    # and changes that user's files, starts programs as that user and ends them. IPC_LOCK and
-    # SYS_NICE keep it on time on a busy machine; it works without them. The tests and ./demo read
+    # The agent needs these capabilities to give files to PostgreSQL's user, to read and change that
+    # user's files, and to start and stop programs as that user. IPC_LOCK and SYS_NICE are optional,
+    # and keep the agent responsive on a busy machine. The tests and ./demo read
     # the list here, and run agents with exactly these.
     cap_drop: [ALL]
     cap_add: [CHOWN, DAC_OVERRIDE, FOWNER, IPC_LOCK, KILL, SETGID, SETUID, SYS_NICE]
     # Swarm ignores security_opt, so the programs set no-new-privileges themselves.
     read_only: true
-    # First those without a source, by target, then the volumes: the order in which `docker service
-    # update` writes them. In another one the next deploy would restart every task.
+    # Keep this order: mounts without a source, sorted by target, then the volumes. `docker service
+    # update` writes them in this order. With another order, the next deploy would restart every task.
     volumes:
       # Shared memory of parallel queries and index builds; only what is used costs memory.
       - {type: tmpfs, target: /dev/shm, tmpfs: {size: 1073741824}}
-      # The lease page and the sockets: a renewal must not wait for a disk.
+      # The lease page and the sockets are in memory, so that renewing the lease never waits for a disk.
       - {type: tmpfs, target: /run/hawser, tmpfs: {size: 16777216}}
       # Where psql looks for the socket.
       - {type: tmpfs, target: /run/postgresql, tmpfs: {size: 1048576}}
       # For init scripts and archive commands.
       - {type: tmpfs, target: /tmp, tmpfs: {size: 268435456}}
-      # Data and the agent's own state. Local volumes belong to a node, and that is what is wanted.
+      # The data and the agent's state. The volumes are local on purpose: each node has its own copy.
       - database:/var/lib/postgresql
     ports:
       # In host mode, on purpose: members know each other by the nodes' addresses. A firewall must
@@ -151,14 +151,14 @@ services:
       - {target: "${PORT_DATABASE:-5432}", published: "${PORT_DATABASE:-5432}", mode: host}
       - {target: "${HA_PEER_PORT:-7420}", published: "${HA_PEER_PORT:-7420}", mode: host}
       - {target: "${HA_HTTP_PORT:-8008}", published: "${HA_HTTP_PORT:-8008}", mode: host}
-    # A hand-over and a shutdown checkpoint must fit.
+    # Must be long enough for a switchover and a shutdown checkpoint.
     stop_grace_period: 120s
     deploy: &one_by_one
       mode: global
       labels: &level {hawser.stack: "2"} # tools/hadeploy/deployment.h
       placement:
         constraints: ["node.labels.database != false"]
-      # PostgreSQL that was stopped cleanly exits 0, and must come back all the same.
+      # PostgreSQL that was stopped cleanly exits with 0, but must be restarted too.
       restart_policy: {condition: any, delay: 2s}
       update_config: &update
         parallelism: 1
@@ -220,7 +220,7 @@ services:
       net.ipv4.tcp_keepalive_time: 5
       net.ipv4.tcp_keepalive_intvl: 2
       net.ipv4.tcp_keepalive_probes: 2
-    # The longest PGPOOL_DRAIN_MS must fit.
+    # Must be longer than the largest allowed PGPOOL_DRAIN_MS.
     stop_grace_period: 70s
     deploy:
       mode: ${PGPOOL_DEPLOY_MODE:-replicated}
@@ -235,8 +235,8 @@ services:
 volumes:
   database:
 
-# External, so that `docker stack rm` keeps them: docs/install/swarm.md says how they are made, and
-# docs/guide/security.md how they are rotated.
+# External, so that `docker stack rm` keeps them: docs/install/swarm.md explains how to create them, and
+# docs/guide/security.md how to rotate them.
 secrets:
   superadmin_pass: {external: true, name: "${SUPERADMIN_PASS_SECRET:?deploy/hawser sets it}"}
   replication_pass: {external: true, name: "${REPLICATION_PASS_SECRET:?deploy/hawser sets it}"}

@@ -1,5 +1,5 @@
-# An agent that only votes, for a cluster of two databases: it keeps no data, and lets the cluster
-# fail over when one of the two is lost. Put its node's address into WITNESS_IPS, and label it:
+# A witness is an agent that votes but has no database. It lets a cluster with two databases
+# fail over when one of them fails. Put its node's address into WITNESS_IPS, and label it:
 #   docker node update --label-add witness=true --label-add database=false NODE
 version: "3.8"
 
@@ -43,7 +43,7 @@ services:
       HA_LOG_LEVEL: ${HA_LOG_LEVEL:-info}
       HA_LOG_FORMAT: ${HA_LOG_FORMAT:-plain}
       HACTL_TZ: ${HACTL_TZ:-}
-    # For root alone: PostgreSQL's user, and so SQL, must not read them. Docker's default is 0444.
+    # Only root may read these secrets, so that SQL cannot read them. Docker's default is 0444.
     secrets:
       - {source: ha_secret, target: ha_secret, mode: 0400}
       - {source: observer_secret, target: observer_secret, mode: 0400}

@@ -56,14 +56,15 @@ demand_working_nodes(const struct deployment *d)
                           availability);
         }
         if (node_has_label(node, "witness", "true") && !node_has_label(node, "database", "false")) {
-            DIE("%s is labelled as a witness, and needs this too: docker node update --label-add "
-                "database=false %s",
+            DIE("%s is labelled as a witness, so it must not run a database. Run: docker node "
+                "update --label-add database=false %s",
                 node_name_of(node),
                 node_name_of(node));
         }
     }
     if (*idle != '\0') {
-        DIE("these nodes run no task now:%s. Start them, or remove them: docker node rm NODE",
+        DIE("these nodes cannot run tasks:%s. Make them available, or remove them with: docker "
+            "node rm NODE",
             idle);
     }
 }
@@ -90,28 +91,29 @@ put_members(struct deployment *d)
     const size_t n = count(databases);
 
     if (n < 1 || n > DATABASES_MAX) {
-        DIE("%zu nodes would run a database; allowed here: 1 to %d. This takes one out: docker "
-            "node update --label-add database=false NODE",
+        DIE("%zu nodes would run a database, but init supports 1 to %d. To exclude a node, run: "
+            "docker node update --label-add database=false NODE",
             n,
             DATABASES_MAX);
     }
     put_line("PRIMARY_IP", items(databases)[0]);
     put_line("REPLICAS_IP", databases + strcspn(databases, ",") + (n > 1));
     put_line("WITNESS_IPS", witnesses);
-    TELL("say the databases are %s%s%s",
+    TELL("say the databases will run on %s%s%s",
          databases,
-         *witnesses != '\0' ? ", and the witness is " : "",
+         *witnesses != '\0' ? ", and the witness on " : "",
          witnesses);
     if (n >= 3) {
         return THREE_DATABASES;
     }
     if (n == 2 && *witnesses != '\0') {
-        TELL("warn with two databases, writes go on when either is lost. Until it is back, new "
-             "commits are on one machine only, and are lost with that machine's disk");
+        TELL("warn with two databases, writes continue if one of them fails. Until it is back, new "
+             "commits are stored on only one machine, and are lost if that machine's disk fails");
         return WITH_WITNESS;
     }
-    TELL("warn no failover is possible, because that needs two databases and three votes. For a "
-         "witness: docker node update --label-add witness=true --label-add database=false NODE");
+    TELL("warn no failover is possible, because a failover needs two databases and three voting "
+         "members. To use a node as a witness, which only votes, run: docker node update "
+         "--label-add witness=true --label-add database=false NODE");
     return FEWER_VOTERS;
 }
 
@@ -199,26 +201,26 @@ verb_look_at_machines(struct deployment *d)
     const char *exposed = "";
 
     prepare_variables(d);
-    TELL("doing looking at the nodes");
+    TELL("doing checking the nodes");
     EACH(task, probe_machines("machines", PULL_SECONDS, d->images[0].name, LOOK_AT_MACHINE))
     {
         const int64_t answer = picture_int(task, "answer") - ANSWERED;
 
         if (answer < 0 || answer > 3) {
-            TELL("fault %s cannot run the image %s: %s. It comes over SSH, from the registry of "
-                 "--registry, or by docker load",
+            TELL("fault %s cannot run the image %s: %s. The node can get the image over SSH, from "
+                 "a registry (--registry), or with docker load",
                  fact(task, "node"),
                  d->images[0].name,
-                 *fact(task, "error") != '\0' ? fact(task, "error") : "no task ran there");
+                 *fact(task, "error") != '\0' ? fact(task, "error") : "the test task did not run");
         }
         lacking = answer % 2 == 1 ? with(lacking, " ", fact(task, "node")) : lacking;
         exposed = answer >= 2 ? with(exposed, " ", fact(task, "node")) : exposed;
     }
     end_if_faulty();
     if (*exposed != '\0') {
-        TELL("warn the ports %s, %s, %s and those of the gateways would be open on the public "
-             "address of %s, and ufw does not close Docker's ports. Before you deploy, set up the "
-             "firewall of docs/install/swarm-by-hand.md#firewall, or that of your provider",
+        TELL("warn the ports %s, %s, %s and the gateway ports would be open on the public address "
+             "of %s. ufw does not block ports that Docker publishes. Before you deploy, set up "
+             "your provider's firewall, or see docs/install/swarm-by-hand.md#firewall",
              get_or_preset("PORT_DATABASE"),
              get_or_preset("HA_PEER_PORT"),
              get_or_preset("HA_HTTP_PORT"),
@@ -231,8 +233,8 @@ verb_look_at_machines(struct deployment *d)
             put_line(format("%s_PUBLISH_MODE", *kind), "host");
             put_line(format("%s_ENDPOINT_MODE", *kind), "dnsrr");
         }
-        TELL("warn the kernel of %s has no IPVS, so Swarm has no mesh. Clients outside the Swarm "
-             "must name all nodes",
+        TELL("warn the kernel of %s has no IPVS support, so Swarm's routing mesh does not work. "
+             "Clients outside the Swarm must list all nodes in their connection strings",
              lacking);
     }
     EACH(node, d->swarm.nodes)
@@ -257,21 +259,21 @@ verb_look_at_managers(struct deployment *d)
         n_managers += same(picture_text(node, "Spec.Role"), "manager");
     }
     if (n_managers < 3 && json_array_size(d->swarm.nodes) >= 3) {
-        TELL("warn the Swarm has %d of the three managers that it needs to outlast the loss of "
-             "one; without their majority it starts no task anywhere. For each further one: docker "
-             "node promote NODE",
+        TELL("warn the Swarm has only %d of the three managers that it needs to survive a "
+             "manager's failure. Without a majority of its managers, Swarm cannot start any task. "
+             "To add a manager, run: docker node promote NODE",
              n_managers);
     }
     if (heartbeat < HEARTBEAT_SECONDS) {
-        TELL("warn Swarm restarts the healthy database of a node that was silent for %lld s. This "
-             "gives it more time: docker swarm update --dispatcher-heartbeat %ds",
+        TELL("warn if a node does not respond for %lld s, Swarm restarts its database, even if the "
+             "database is healthy. To allow more time, run: docker swarm update "
+             "--dispatcher-heartbeat %ds",
              3 * heartbeat,
              HEARTBEAT_SECONDS);
     } else if (heartbeat >= 2LL * HEARTBEAT_SECONDS) {
-        TELL(
-            "warn Swarm takes %lld s or more to move an application away from a lost machine. This "
-            "shortens that: docker swarm update --dispatcher-heartbeat %ds",
-            3 * heartbeat,
-            HEARTBEAT_SECONDS);
+        TELL("warn Swarm takes %lld s or more to move an application away from a failed machine. "
+             "To shorten this time, run: docker swarm update --dispatcher-heartbeat %ds",
+             3 * heartbeat,
+             HEARTBEAT_SECONDS);
     }
 }

@@ -29,7 +29,7 @@ static const struct {
     {ALL, "PGPOOL_ENDPOINT_MODE", NULL, NULL},
     {ALL, "PGPOOL_REPLICAS", "^[1-8]$", "allowed: 1 to 8"},
     {ALL, "PGPOOL_LOCAL", "^([1-6]|[Oo][Ff][Ff])$", "allowed: off, or 1 to 6"},
-    {ALL, "HA_TLS_DIR", "^/", "not absolute; allowed: a directory that each node has"},
+    {ALL, "HA_TLS_DIR", "^/", "this must be the absolute path of a directory that exists on each node"},
     {ALL, "PGDATA", "^/var/lib/postgresql/[^/.]", VOLUME},
     {ALL, "PGDATA", "!^/var/lib/postgresql/hawser(/|$)|/\\.\\./", VOLUME},
     {ALL, "ROLE_SECRETS", "^([A-Za-z0-9][A-Za-z0-9_.-]{0,62}([, ]+|$))*$",
@@ -42,7 +42,7 @@ static const struct {
     {BOUNCER, "PGBOUNCER_ENDPOINT_MODE", NULL, NULL},
     {BOUNCER, "PGBOUNCER_REPLICAS", "^[1-8]$", "allowed: 1 to 8"},
     {"haproxy", "HA_HTTP_CLIENT_CERT", "!^required$",
-        "the stack's HAProxy has no client certificate; allowed: optional, or another gateway"},
+        "the stack's HAProxy has no client certificate. Set the value to optional, or use another gateway"},
 };
 /* clang-format on */
 
@@ -126,8 +126,8 @@ check_mesh(const char *pooler)
 {
     if (strcmp(get(format("%s_ENDPOINT_MODE", pooler)), "dnsrr") == 0 &&
         matches(get(format("%s_PUBLISH_MODE", pooler)), "^(ingress)?$")) {
-        TELL("fault %s_ENDPOINT_MODE=dnsrr: Swarm's mesh needs vip; allowed with dnsrr: "
-             "%s_PUBLISH_MODE=host",
+        TELL("fault %s_ENDPOINT_MODE=dnsrr: Swarm's routing mesh needs the mode vip. To use dnsrr, "
+             "also set %s_PUBLISH_MODE=host",
              pooler,
              pooler);
     }
