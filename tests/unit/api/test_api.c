@@ -379,9 +379,9 @@ a_switchover_is_drift_until_it_is_deployed(void **state)
         declare("10.0.0.2", number, false);
         check_to_do("");
         declare("10.0.0.1", 0, true);
-        check_to_do("name 10.0.0.1 as the primary in the file");
+        check_to_do("set the primary (PRIMARY_IP) to 10.0.0.1 in the file");
         declare("10.0.0.3", 0, true); /* and it is lost: the first one serves */
-        check_to_do("name 10.0.0.1 as the primary in the file");
+        check_to_do("set the primary (PRIMARY_IP) to 10.0.0.1 in the file");
         declare("10.0.0.1", number, false);
         check_to_do("");
     }
@@ -418,7 +418,7 @@ a_guarantee_that_was_set_aside_is_not_given(void **state)
 {
     (void)state;
     scene_sync(&core, SYNC_PHASE_HELD);
-    check_guarantee("no acknowledged write is lost by a failover");
+    check_guarantee("every commit is stored on the primary and at least 1 standby");
     scene_sync(&core, SYNC_PHASE_UNASKED);
     check_guarantee("NOT GUARANTEED: synchronous_commit is off");
     scene_sync(&core, SYNC_PHASE_FOREIGN);

@@ -84,13 +84,16 @@ what_cannot_be_planned_is_refused_and_told_why(void **state)
         int status;
         const char *why;
     } rows[] = {
-        {HTTP_METHOD_POST, "", 400, "wanted"},
-        {HTTP_METHOD_POST, "[]", 400, "wanted"},
-        {HTTP_METHOD_POST, "{}", 400, "wanted"},
-        {HTTP_METHOD_POST, "{\"request\": \"restart\"}", 400, "wanted"},
-        {HTTP_METHOD_POST, "{\"request\": 7}", 400, "wanted"},
+        {HTTP_METHOD_POST, "", 400, "the request body must be"},
+        {HTTP_METHOD_POST, "[]", 400, "the request body must be"},
+        {HTTP_METHOD_POST, "{}", 400, "the request body must be"},
+        {HTTP_METHOD_POST, "{\"request\": \"restart\"}", 400, "the request body must be"},
+        {HTTP_METHOD_POST, "{\"request\": 7}", 400, "the request body must be"},
         {HTTP_METHOD_POST, "{\"request\": \"pause\", \"primary\": \"10.0.0.2\"}", 400, "body"},
-        {HTTP_METHOD_POST, "{\"primary\": \"10.0.0.2\", \"force\": true}", 400, "wanted"},
+        {HTTP_METHOD_POST,
+         "{\"primary\": \"10.0.0.2\", \"force\": true}",
+         400,
+         "the request body must be"},
         {HTTP_METHOD_POST, "{\"primary\": \"10.0.0.7\"}", 422, "not a member"},
         {HTTP_METHOD_POST, "{\"primary\": \"10.0.0.9\"}", 422, "witness"},
         {HTTP_METHOD_PUT, "{\"primary\": \"10.0.0.2\"}", 405, "POST"},
@@ -108,7 +111,7 @@ what_cannot_be_planned_is_refused_and_told_why(void **state)
     scene_healthy(&core, N1); /* does not lead Raft */
     answer = post(HTTP_METHOD_POST, "{\"primary\": \"10.0.0.3\"}");
     assert_int_equal(answer.http.status, 503);
-    assert_non_null(strstr(answer.http.body, "that is 10.0.0.2"));
+    assert_non_null(strstr(answer.http.body, "send this request to 10.0.0.2"));
     api_answer_free(&answer);
 }
 

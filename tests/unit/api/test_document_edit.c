@@ -139,7 +139,7 @@ a_cluster_below_level_3_says_what_to_do(void **unused)
     (void)unused;
     fsm.state.level = LEVEL_VERIFIED;
     assert_int_equal(post("{" SET_A "}"), 409);
-    assert_non_null(strstr(said, "it needs level 3, and the cluster is at level 2"));
+    assert_non_null(strstr(said, "needs protocol version 3, but the cluster uses version 2"));
     fsm_init(&fsm);
     assert_int_equal(post("{" SET_A "}"), 503);
 }
@@ -207,16 +207,16 @@ static void
 quotes_and_keywords_give_the_clean_result_or_a_cause(void **unused)
 {
     static const char *const DOUBTED[][2] = {
-        {"[database]\na = extension=b,c", "line 2: a comma"},
-        {"[database]\na = owner='b'", "line 2: a comma or single quotes"},
-        {"[role]\n\"a = login", "line 2: the quote is part"},
+        {"[database]\na = extension=b,c", "line 2: commas"},
+        {"[database]\na = owner='b'", "line 2: commas and single quotes"},
+        {"[role]\n\"a = login", "line 2: the opening quote becomes part"},
         {"[role]\n\302\240a = login", "line 2: a typographic"},
         {"[postgres]\na = \"%m [%p] \"", "line 2: the double quotes"},
         {"[postgres]\na = \"%m # \"", "line 2: the double quotes"},
         {"[postgres]\na = \342\200\230b\342\200\231", "line 2: a typographic"},
     };
     static const char *const REFUSED[][2] = {
-        {"# a\n\n", "it is empty"},
+        {"# a\n\n", "contains only comments"},
         {"#\na = 1\nb = 2\n", "line 2: a section such as [postgres] must come first. This looks"},
         {"ttl: 30\n", "settings import"},
         {"local all all peer\n", "hba load"},

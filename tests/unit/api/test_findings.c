@@ -371,7 +371,7 @@ a_standbys_low_disk_is_one_entry(void **state)
     (void)state;
     scene_peer(&core, 2)->status.health = HEALTH_DISK_LOW;
     assert_string_equal(look(), "Not ready: sick not_ready(hidden)");
-    assert_non_null(strstr(get_text(json_array_get(board.before, 0), "do"), "Make room"));
+    assert_non_null(strstr(get_text(json_array_get(board.before, 0), "do"), "Free space"));
 }
 
 static void

@@ -109,11 +109,11 @@ each_end_of_a_switchover_has_its_answer(void **state)
 
     begin_switchover();
     SCENE_TEXT(core.state.declaration.primary, SCENE_IPS[1]);
-    follow(409, "10.0.0.2 was declared meanwhile");
+    follow(409, "10.0.0.2 was chosen as the primary in the meantime");
 
     begin_switchover();
     core.now = mono_add(core.now, PATRONI_SWITCHOVER_MS);
-    follow(503, "it does not answer. n3 stays declared");
+    follow(503, "it does not respond. n3 will take over as soon as it can");
 }
 
 static void
@@ -126,9 +126,9 @@ a_candidate_is_fit_and_close(void **state)
     scene_peer(&core, 2)->status.priority = 1;
     post("/switchover", "{\"leader\":\"n1\"}", 0, "");
     assert_string_equal(asked.candidate, SCENE_IPS[2]);
-    post("/failover", "{\"candidate\":\"w\"}", 412, "a witness has no database");
+    post("/failover", "{\"candidate\":\"w\"}", 412, "a witness, which has no database");
     scene_peer(&core, 0)->status.pg.lsn += 17 << 20;
-    post("/failover", "{\"candidate\":\"n2\"}", 412, "it lags");
+    post("/failover", "{\"candidate\":\"n2\"}", 412, "it is too far behind");
     post("/switchover", "{\"leader\":\"n1\"}", 412, "no good candidates");
     SCENE_TEXT(core.state.members[2].name, "n2");
     post("/failover", "{\"candidate\":\"n2\"}", 412, "does not exist");
@@ -158,7 +158,7 @@ keys_become_variables(void **state)
         /* clang-format off */
         {"{\"ttl\":2,\"synchronous_mode\":false,\"synchronous_node_count\":1}", ""},
         {"{\"synchronous_mode_strict\":true}", "send both"},
-        {"{\"synchronous_mode\":\"maybe\"}", "allowed: true, false"},
+        {"{\"synchronous_mode\":\"maybe\"}", "must be true, false"},
         {"{\"synchronous_mode\":\"quorum\",\"synchronous_mode_strict\":false}", "always strict"},
         {"{\"synchronous_mode\":true,\"synchronous_node_count\":2}",
          " +[agent] HA_SYNC=on +[agent] HA_SYNC_COUNT=2"},

@@ -124,9 +124,9 @@ an_operator_who_declares_meanwhile_is_not_overruled(void **state)
     look_from(1);
     assert_string_equal(expect(0, SCHEDULE_STEP_RECORD, "").candidate, SCENE_IPS[1]);
     core.state.generation++;
-    (void)expect(1, SCHEDULE_STEP_RECORD, "was declared meanwhile");
+    (void)expect(1, SCHEDULE_STEP_RECORD, "was chosen as the primary in the meantime");
     add(SCHEDULE_SWITCHOVER, SCENE_IPS[2], SCENE_IPS[1]);
-    (void)expect(0, SCHEDULE_STEP_REMOVE, "another member is the primary");
+    (void)expect(0, SCHEDULE_STEP_REMOVE, "another member is already the primary");
 }
 
 static void
@@ -142,7 +142,7 @@ a_switchover_that_is_put_off_for_too_long_is_taken_back(void **state)
     assert_string_equal(expect(LATE_S, SCHEDULE_STEP_DECLARE, "").candidate, SCENE_IPS[0]);
     core.state.generation++;
     SCENE_TEXT(core.state.declaration.primary, SCENE_IPS[0]);
-    (void)expect(LATE_S, SCHEDULE_STEP_RECORD, "the primary stays");
+    (void)expect(LATE_S, SCHEDULE_STEP_RECORD, "the primary has not changed");
 }
 
 static void
@@ -188,7 +188,7 @@ what_cannot_begin_waits_and_is_then_reported(void **state)
     (void)expect(0, SCHEDULE_STEP_NONE, "");
     (void)expect(LATE_S, SCHEDULE_STEP_RECORD, "paused");
     add(SCHEDULE_RESTART, "10.0.0.77", "");
-    (void)expect(LATE_S, SCHEDULE_STEP_RECORD, "did not answer");
+    (void)expect(LATE_S, SCHEDULE_STEP_RECORD, "did not respond");
 }
 
 static void

@@ -122,7 +122,7 @@ a_lost_primary_is_explained_until_it_is_back(void **unused)
     expect(30000, "primary_lost node_lost ");
     for (unsigned i = 1; i < N; i++) {
         assert_true(detector_explain_outage(&detectors[i], &lab.nodes[i].core, &outage));
-        assert_non_null(strstr(outage.text, "Start it again, or declare another primary."));
+        assert_non_null(strstr(outage.text, "Start that member again, or choose another primary"));
     }
     power(0, true);
     expect(30000, "primary_back node_back ");

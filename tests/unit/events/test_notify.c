@@ -144,7 +144,7 @@ a_failure_quotes_the_answer_without_the_url(void **state)
         {FORMAT_MAIL,
          {"220 hello", "535 use an app password", "67 535"},
          "the login: \"535 use an app password\""},
-        {FORMAT_JSON, {NULL}, "curl has not run"},
+        {FORMAT_JSON, {NULL}, "curl did not finish"},
     };
 
     (void)state;

@@ -409,14 +409,14 @@ a_server_or_disk_that_fails_has_a_line(void **state)
     } rows[] = {
         {{.health = HEALTH_WELL}, ""},
         {{.rule = RULE_CANNOT_COPY},
-         "Cannot be rebuilt: n3: its words (its log says how to fix it)"},
+         "Cannot be rebuilt: n3: its words (the log of that member explains how to fix this)"},
         {{.rule = RULE_COPY_FAILED}, "Not rebuilt yet: n3: its words"},
         {{.rule = RULE_KILL_HANGS}, "Stuck: n3: its words"},
         {{.n_stuck = 2}, "Stuck: n3: 2 of PostgreSQL's processes are stopped or blocked"},
         {{.is_state_disk_low = true},
-         "State disk low: n3: its agent ends when the disk of HA_STATE_DIR is full; free space "
-         "there (rule 152)"},
-        {{.health = HEALTH_HUNG}, "Sick: n3: hung"},
+         "State disk low: n3: the disk with the agent's state directory (HA_STATE_DIR) is nearly "
+         "full. Free space on it, or the agent and PostgreSQL will stop (rule 152)"},
+        {{.health = HEALTH_HUNG}, "Unhealthy: n3: hung"},
     };
 
     (void)state;
@@ -430,7 +430,7 @@ a_server_or_disk_that_fails_has_a_line(void **state)
     }
     (void)json_object_del(answers.at[0].json, "alerts"); /* an older agent */
     (void)json_object_del(answers.at[0].json, "findings");
-    check_alert("Sick: n3: hung");
+    check_alert("Unhealthy: n3: hung");
 }
 
 static int

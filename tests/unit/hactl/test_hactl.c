@@ -41,10 +41,10 @@ leader_is_one_line_and_a_reason_when_there_is_none(void **state)
     check_status(&said, EXIT_NO);
     assert_string_equal(said.out, "");
     assert_string_equal(said.err,
-                        "hactl: no primary, writes wait: n1, the primary, does not answer\n"
-                        "At risk in a switchover: what only n1 has, and no standby received (at "
+                        "hactl: no primary, writes wait: n1, the primary, does not respond\n"
+                        "At risk in a switchover: commits on n1 that no standby has received (at "
                         "least 256 bytes of WAL)\n"
-                        "Type: hactl resume && hactl switchover n2\n");
+                        "Run: hactl resume && hactl switchover n2\n");
 }
 
 /* What the line says, case by case: test_advice. */
@@ -52,7 +52,8 @@ static void
 without_a_primary_the_first_line_says_so_and_the_exit_status_too(void **state)
 {
     static const char *const verbs[] = {"status", "topology", "explain"};
-    static const char line[] = "No primary, writes wait: n1, the primary, does not answer\nAt risk";
+    static const char line[] =
+        "No primary, writes wait: n1, the primary, does not respond\nAt risk";
     struct said said;
 
     (void)state;
@@ -63,8 +64,9 @@ without_a_primary_the_first_line_says_so_and_the_exit_status_too(void **state)
         check_status(&said, i == 2 ? EXIT_YES : EXIT_NO);
         assert_memory_equal(said.out, line, sizeof line - 1);
     }
-    assert_non_null(
-        strstr(said.out, "\nWhat to do: Start it again, or declare another primary.\n"));
+    assert_non_null(strstr(said.out,
+                           "\nWhat to do: Start that member again, or choose another primary with "
+                           "`hactl switchover NODE`.\n"));
     ASK(&said, "status", "--json");
     check_status(&said, EXIT_NO);
     assert_non_null(strstr(said.out, "\"no_primary\": {"));
@@ -84,7 +86,7 @@ the_commands_are_those_of_whoever_calls_hactl(void **state)
     (void)json_object_set_new(agents[1].status, "is_paused", json_false());
     (void)json_object_set_new(json_array_get(steps, 0), "action", json_string("start"));
     (void)json_object_set_new(
-        json_array_get(steps, 1), "text", json_string(", or type: hactl switchover 10.0.0.2"));
+        json_array_get(steps, 1), "text", json_string(", or run: hactl switchover 10.0.0.2"));
     (void)pthread_mutex_unlock(&mutex);
     (void)setenv("HACTL_AS", "./demo hactl", 1);
     (void)setenv("HACTL_START", "./demo poweron", 1);
@@ -92,8 +94,9 @@ the_commands_are_those_of_whoever_calls_hactl(void **state)
     (void)unsetenv("HACTL_AS");
     (void)unsetenv("HACTL_START");
     assert_non_null(strstr(said.out,
-                           "\nIf n1 runs, check its network; else type: ./demo poweron n1, or "
-                           "type: ./demo hactl switchover n2\n"));
+                           "\n"
+                           "If n1 is running, check its network. Otherwise run: ./demo poweron n1, "
+                           "or run: ./demo hactl switchover n2\n"));
     /* Without a name it goes to the same one: no standby streams while there is no primary. */
     ASK(&said, "switchover");
     check_status(&said, EXIT_YES);
@@ -327,10 +330,12 @@ switchover_goes_to_the_successor_of_the_agents(void **state)
     assert_int_equal(agents[0].n_posts, 1);
     ASK(&said, "switchover", "n2");
     check_status(&said, EXIT_YES);
-    assert_string_equal(said.out, "n2 at 10.0.0.2 is the primary already\n");
+    assert_string_equal(said.out, "n2 at 10.0.0.2 is already the primary\n");
     ASK(&said, "switchover", "w");
     check_status(&said, EXIT_REFUSED);
-    assert_string_equal(said.err, "hactl: refused: w is a witness\n");
+    assert_string_equal(
+        said.err,
+        "hactl: refused: w is a witness, which has no database and cannot become the primary\n");
     ASK(&said, "switchover", "n7");
     check_status(&said, EXIT_REFUSED);
     (void)pthread_mutex_lock(&mutex);
@@ -341,7 +346,7 @@ switchover_goes_to_the_successor_of_the_agents(void **state)
     (void)pthread_mutex_unlock(&mutex);
     ASK(&said, "switchover", "n3");
     check_status(&said, EXIT_UNREACHABLE);
-    assert_non_null(strstr(said.err, "hactl: not done: the agents have no majority"));
+    assert_non_null(strstr(said.err, "hactl: not done: no majority of the members is reachable"));
 }
 
 static void
@@ -635,7 +640,7 @@ gateways_are_shown_beside_the_cluster_and_mismatches_are_marked(void **state)
     (void)pthread_mutex_unlock(&mutex);
     ASK(&said, "gateway");
     check_status(&said, EXIT_NO);
-    assert_non_null(strstr(said.err, "no Raft leader"));
+    assert_non_null(strstr(said.err, "have not elected a coordinator (Raft leader)"));
     show(&agents[1], "status_healthy_n2.json");
     ASK(&said, "gateway");
     check_status(&said, EXIT_NO);

@@ -58,21 +58,24 @@ members_of_two_versions_are_told(void **state)
         }
     }
     print_level(page, false, text, sizeof text);
-    assert_string_equal(text,
-                        "Versions: n1 (0.2.0), n2 (0.1.0), n3 (0.2.0), w (0.2.0)\n"
-                        "Update: the version before can still be started. The update waits for n2 "
-                        "(0.1.0)\n");
+    assert_string_equal(
+        text,
+        "Versions: n1 (0.2.0), n2 (0.1.0), n3 (0.2.0), w (0.2.0)\n"
+        "Update: you can still roll back to the previous version of Hawser. The update cannot "
+        "become final until these members are reachable and run the new version: n2 (0.1.0)\n");
     print_level(page, true, text, sizeof text);
-    assert_non_null(strstr(text, "Level 10 waits for n2 (0.1.0)"));
+    assert_non_null(strstr(
+        text,
+        "cannot switch to level 10 until these members are reachable and updated: n2 (0.1.0)"));
     (void)json_object_set_new(json_array_get(members, 1), "level_highest", json_integer(10));
     print_level(page, false, text, sizeof text);
     assert_non_null(strstr(text, "becomes final soon"));
     (void)json_object_set_new(level, "wish", json_string("held"));
     print_level(page, false, text, sizeof text);
-    assert_non_null(strstr(text, "hactl level release makes the update final"));
+    assert_non_null(strstr(text, "To make the update final, run: hactl level release"));
     (void)json_object_del(page, "level"); /* an agent of before */
     print_level(page, true, text, sizeof text);
-    assert_string_equal(text, "Level: unknown\n");
+    assert_string_equal(text, "Level (protocol version): unknown\n");
     json_decref(page);
 }
 

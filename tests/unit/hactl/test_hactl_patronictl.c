@@ -73,21 +73,21 @@ what_is_doubtful_changes_nothing(void **state)
         enum exit_status status;
         const char *why;
     } rows[] = {
-        {{"reinit", "n2", "--at", "+1h"}, EXIT_USAGE, "takes no --at"},
-        {{"restart", "n2", "--dry-run"}, EXIT_USAGE, "takes no --dry-run"},
-        {{"restart", "n2", "--at", "tonight"}, EXIT_USAGE, "allowed: 2027"},
+        {{"reinit", "n2", "--at", "+1h"}, EXIT_USAGE, "does not accept --at"},
+        {{"restart", "n2", "--dry-run"}, EXIT_USAGE, "does not accept --dry-run"},
+        {{"restart", "n2", "--at", "tonight"}, EXIT_USAGE, "Examples: 2027"},
         {{"restart"}, EXIT_USAGE, "usage"},
         {{"restart", "--role", "boss"}, EXIT_USAGE, "allowed: primary"},
         {{"restart", "other", "n2"}, EXIT_REFUSED, "other is not a member of the cluster hawser"},
         {{"restart", "n2", "-r", "primary"}, EXIT_REFUSED, "has that role"},
-        {{"reinit", "hawser"}, EXIT_USAGE, "name the standby"},
+        {{"reinit", "hawser"}, EXIT_USAGE, "specify the standby"},
         {{"pause", "other"}, EXIT_REFUSED, "not other"},
-        {{"switchover", "other", "n2"}, EXIT_REFUSED, "one candidate"},
-        {{"switchover", "n2", "--candidate", "n3"}, EXIT_REFUSED, "one candidate"},
-        {{"switchover", "n3", "--leader", "n2"}, EXIT_REFUSED, "n2 is not the primary"},
+        {{"switchover", "other", "n2"}, EXIT_REFUSED, "Give one new primary"},
+        {{"switchover", "n2", "--candidate", "n3"}, EXIT_REFUSED, "Give one new primary"},
+        {{"switchover", "n3", "--leader", "n2"}, EXIT_REFUSED, "n2 is not the current primary"},
         {{"failover", "--candidate=n2", "--dead=n1", "--force"}, EXIT_USAGE, "allowed"},
         {{"flush", "hawser"}, EXIT_USAGE, "usage"},
-        {{"dsn", "-rreplica", "-mn2"}, EXIT_USAGE, "not with --member"},
+        {{"dsn", "-rreplica", "-mn2"}, EXIT_USAGE, "cannot combine --role with --member"},
         {{"list", "--pasword=hunter2"}, EXIT_USAGE, "--pasword: unknown option"},
         {{"list", "-f", "xml"}, EXIT_USAGE, "pretty, tsv"},
     };
@@ -136,11 +136,12 @@ the_doctor_says_what_to_type_when_the_primary_is_lost(void **state)
     show(&agents[1], "status_primary_lost.json");
     ASK(&said, "doctor");
     check_status(&said, EXIT_NO);
-    assert_non_null(strstr(said.out, "\nPROBLEM  Primary       there is none, and writes wait: "));
+    assert_non_null(
+        strstr(said.out, "\nPROBLEM  Primary       there is no primary, so writes wait: "));
     assert_non_null(strstr(said.out, "hactl resume && hactl switchover n2\n"));
     assert_null(strstr(said.out, "Drift"));
     assert_null(strstr(said.out, "Raft"));
-    assert_non_null(strstr(said.out, "\nPROBLEM  Members       n1 does not answer. What to do"));
+    assert_non_null(strstr(said.out, "\nPROBLEM  Members       n1 is unreachable. What to do"));
 }
 
 static void
@@ -218,16 +219,18 @@ help_is_short_and_a_typo_gets_the_nearest_name(void **state)
         {{"help", "swichover"}, EXIT_USAGE, "did you mean switchover?"},
         {{"stauts"}, EXIT_USAGE, "did you mean status?"},
         {{"frobnicate"}, EXIT_USAGE, "see hactl --help\n"},
-        {{""}, EXIT_USAGE, "unknown verb"},
+        {{""}, EXIT_USAGE, "unknown command"},
         {{"query", "--pasword=hunter2"}, EXIT_USAGE, "--help; did you mean --password?\n"},
         {{"restart", "nn2"}, EXIT_REFUSED, "did you mean n2?"},
         {{"switchover", "nn2"}, EXIT_REFUSED, "did you mean n2?"},
         {{"explain", "nn2"}, EXIT_UNREACHABLE, "did you mean n2?"},
         {{"explain", "n4"}, EXIT_UNREACHABLE, "n4 is not a member of the cluster hawser\n"},
-        {{"explain", "n3"}, EXIT_UNREACHABLE, "the agent of n3 does not answer\n"},
+        {{"explain", "n3"}, EXIT_UNREACHABLE, "the agent on n3 does not respond."},
         {{"explain", "9999"}, EXIT_UNREACHABLE, "9999: no such rule\n"},
-        {{"explain", "rule230"}, EXIT_UNREACHABLE, "no such rule; type its number alone\n"},
-        {{"explain", "230"}, EXIT_YES, "writes wait for a member to return"},
+        {{"explain", "rule230"},
+         EXIT_UNREACHABLE,
+         "no such rule; to look up a rule, give only its number\n"},
+        {{"explain", "230"}, EXIT_YES, "waiting for a member to return"},
         {{"STATUS"}, EXIT_USAGE, "did you mean status?"},
         {{"settings", "aply", "file"}, EXIT_USAGE, "did you mean apply?"},
         {{"level", "hld"}, EXIT_USAGE, "did you mean hold?"},
@@ -237,7 +240,9 @@ help_is_short_and_a_typo_gets_the_nearest_name(void **state)
         {{"help", "settings", "set"}, EXIT_YES, "usage: hactl settings"},
         {{"members", "--verbose"}, EXIT_YES, "| follower |"},
         {{"restart", "n9"}, EXIT_REFUSED, "of the cluster hawser\n"},
-        {{"explain", "111"}, EXIT_YES, "... of ... members are here and empty\nWhat to do: Start"},
+        {{"explain", "111"},
+         EXIT_YES,
+         "... of ... members are running with empty data\nWhat to do: Start"},
         {{"explain", "111", "--json"}, EXIT_YES, "\"rule\": 111"},
     };
     struct said said;
@@ -257,7 +262,7 @@ help_is_short_and_a_typo_gets_the_nearest_name(void **state)
         assert_in_range(strcspn(at, "\n"), 0, 80);
         n_lines++;
     }
-    assert_in_range(n_lines, 1, 66);
+    assert_in_range(n_lines, 1, 68);
     assert_non_null(strstr(said.out, "\nAs in patronictl: list, show-config, "));
 }
 

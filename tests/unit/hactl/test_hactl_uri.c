@@ -118,7 +118,7 @@ unknown_words_are_named(void **state)
     (void)state;
     for (size_t i = 0; i < HA_COUNT_OF(bad); i++) {
         assert_int_equal(uri_check(&bad[i], false, &err), HA_EINVAL);
-        assert_non_null(strstr(err.text, " x: allowed: "));
+        assert_non_null(strstr(err.text, " x: expected "));
     }
 }
 

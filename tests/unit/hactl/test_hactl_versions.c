@@ -13,7 +13,7 @@
 #include "tests/unit/hactl/played_agents.h"
 #include "tools/hactl/common/picture.h"
 
-#define BOTH_VERSIONS "version 0.0.9 and does not "
+#define BOTH_VERSIONS "(version 0.0.9) does not "
 
 static void
 set(struct agent *agent, const char *in, const char *key, json_t *value)
@@ -166,7 +166,7 @@ a_page_without_what_counts_is_refused_with_both_versions(void **state)
     check_status(&said, EXIT_UNREACHABLE);
     assert_string_equal(said.out, "");
     assert_non_null(
-        strstr(said.err, BOTH_VERSIONS "say \"sync.is_closed\", which hactl " HAWSER_VERSION));
+        strstr(said.err, BOTH_VERSIONS "report \"sync.is_closed\", which hactl " HAWSER_VERSION));
     show_one();
     set(&agents[0], NULL, "port_database", NULL);
     ASK(&said, "uri");
@@ -199,8 +199,8 @@ a_request_that_an_agent_does_not_know_goes_to_the_next(void **state)
     check_status(&said, EXIT_REFUSED);
     assert_string_equal(said.out, "");
     assert_non_null(strstr(said.err,
-                           BOTH_VERSIONS "know what `hactl plan` of version " HAWSER_VERSION
-                                         " asks for: update the agent"));
+                           BOTH_VERSIONS "support `hactl plan` of version " HAWSER_VERSION
+                                         ". Update the agent"));
     agents[0].post_status = 200; /* it would do it: who is asked about a node is that node */
     ASK(&said, "restart", "n2");
     check_status(&said, EXIT_REFUSED);
@@ -224,7 +224,7 @@ a_page_that_an_agent_does_not_know_is_no_silence(void **state)
             ASK(&said, rows[i][0], rows[i][1]);
         }
         check_status(&said, EXIT_REFUSED);
-        assert_non_null(strstr(said.err, BOTH_VERSIONS "know what `hactl "));
+        assert_non_null(strstr(said.err, BOTH_VERSIONS "support `hactl "));
     }
 }
 

@@ -504,7 +504,7 @@ import_of_a_patroni_yml_takes_a_spelling_exactly_or_leaves_it_out(void **unused)
             text, sizeof text, "%s: %s\npostgresql: {parameters: {a: 1}}", key[0], s.typed);
         write_file(text, strlen(text));
         assert_done(SETTINGS("import", file));
-        const bool is_taken = strstr(said, "Left out") == NULL;
+        const bool is_taken = strstr(said, "Not imported") == NULL;
 
         assert_others_survive(1 + is_taken);
         if (is_taken) {

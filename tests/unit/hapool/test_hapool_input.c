@@ -54,8 +54,8 @@ a_near_miss_is_named_once_and_stays_the_password(void **unused)
 {
     static const char *const MISSES[][2] = {
         {" hUsH", "follows the colon"},
-        {"hUsH\t", "ends with a blank"},
-        {"hUsH\302\240", "ends with a blank"},
+        {"hUsH\t", "ends with a space"},
+        {"hUsH\302\240", "ends with a space"},
         {"TEXThUsH", "pool_passwd"},
         {"AEShUsH==", "pool_passwd"},
         {"md50123456789abcdef0123456789abcdef", "a hash"},

@@ -96,8 +96,9 @@ steady_growth_is_announced_until_space_is_freed(void **state)
     disk->content = (struct outlook_content){true, 1000 * MB, 800 * MB, 70 * MB, 30 * MB};
     assert_false(fill(18, 100 * MB));
     assert_true(fill(1, 100 * MB));
-    assert_says("its data disk has 8100 MB of 10000 MB free (tables 1000 MB, WAL 800 MB, temporary "
-                "files 70 MB, other files 30 MB); at this rate the disk is full in 81 min");
+    assert_says("the data disk is running out of space: 8100 MB of 10000 MB is free (tables 1000 "
+                "MB, WAL 800 MB, temporary files 70 MB, other files 30 MB); at this rate, the disk "
+                "will be full in 81 min");
     disk->room.free_bytes += 1000 * MB;
     assert_false(fill(1, 0));
 }
@@ -120,7 +121,7 @@ a_disk_that_stays_low_has_no_made_up_time(void **state)
     disk->room.free_bytes = 900 * MB;
     assert_false(fill(5, 0));
     assert_true(fill(1, 0));
-    assert_says("its data disk has 900 MB of 10000 MB free");
+    assert_says("the data disk is running out of space: 900 MB of 10000 MB is free");
 }
 
 static void
@@ -136,8 +137,8 @@ a_slot_is_blamed_after_an_hour_without_progress(void **state)
     assert_int_equal(measure(&server, 60), 0);
     assert_int_equal(measure(&server, 3599), 0);
     assert_int_equal(measure(&server, 1), 1);
-    assert_says(
-        "the replication slot s holds back vacuum by 5000 transactions, for at least 60 min");
+    assert_says("the replication slot s prevents vacuum from removing deleted rows, so tables "
+                "grow; it is 5000 transactions behind, and has blocked vacuum for at least 60 min");
     server.holders[OUTLOOK_SLOT].xid++;
     assert_int_equal(measure(&server, 60), 0);
 }
@@ -152,8 +153,8 @@ the_time_left_follows_from_the_backlog_of_the_archive(void **state)
     assert_int_equal(measure(&server, 1), 0);
     assert_int_equal(measure(&server, 29), 0);
     assert_int_equal(measure(&server, 1), 1);
-    assert_says("1000 MB of WAL wait for the archive, the oldest for 60 min; at this rate the disk "
-                "is full in 10 h");
+    assert_says("1000 MB of changes (WAL) have not been copied to the backup storage yet; the "
+                "oldest file has waited for 60 min; at this rate, the disk will be full in 10 h");
 }
 
 static void
@@ -169,10 +170,10 @@ few_inodes_are_warned_of_at_once(void **state)
     assert_false(fill(1, 0));
     disk->room.free_inodes = 499;
     assert_true(fill(1, 0));
-    assert_says("its data disk has 499 of 5000 inodes free, and each new file needs one");
+    assert_says("the data disk has only 499 of 5000 inodes free, and each new file needs one");
     assert_true(fill(1, 9100 * MB) && fill(5, 0));
-    assert_says("its data disk has 900 MB of 10000 MB free; its data disk has 499 of 5000 inodes "
-                "free, and each new file needs one");
+    assert_says("the data disk is running out of space: 900 MB of 10000 MB is free; the data disk "
+                "has only 499 of 5000 inodes free, and each new file needs one");
 }
 
 static void
@@ -187,8 +188,8 @@ a_slot_stays_named_while_its_server_is_stopped(void **state)
     assert_int_equal(measure(&server, 1), 1);
     assert_int_equal(measure(&server, 30), 2);
     pg_forecast_outdate_server(&outlook, server.at_s + 600, true);
-    assert_says("the replication slot cdc keeps 2000 MB of WAL (as PostgreSQL last said, 10 min "
-                "ago)");
+    assert_says("the replication slot cdc makes PostgreSQL keep 2000 MB of WAL (write-ahead log) "
+                "on the disk (last measured 10 min ago)");
     pg_forecast_note_minute(&outlook);
     assert_int_equal(outlook.xid_age.minutes.n, 0);
 
@@ -201,7 +202,8 @@ a_slot_stays_named_while_its_server_is_stopped(void **state)
 
     server.holders[OUTLOOK_SESSION].age = 0;
     assert_int_equal(measure(&server, 700), 1);
-    assert_says("the replication slot cdc keeps 2000 MB of WAL");
+    assert_says("the replication slot cdc makes PostgreSQL keep 2000 MB of WAL (write-ahead log) "
+                "on the disk");
 }
 
 int

@@ -82,8 +82,8 @@ static void
 what_is_the_agents_goes(void **state)
 {
     (void)state;
-    becomes("port = '1'\n", "", "the agent manages it");
-    becomes("work_mem = '1GB'\nPort = '1'\n", "work_mem = '1GB'\n", "the agent manages it");
+    becomes("port = '1'\n", "", "Hawser manages this setting");
+    becomes("work_mem = '1GB'\nPort = '1'\n", "work_mem = '1GB'\n", "Hawser manages this setting");
     becomes("work_mem = '1GB'\n", "work_mem = '1GB'\n", "");
 }
 

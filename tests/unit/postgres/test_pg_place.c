@@ -125,14 +125,14 @@ a_tablespace_in_the_way_is_seen(void **state)
     is_in_the_way(at("data-of-another"), NULL);
     is_in_the_way(at("data.oldest"), NULL);
     is_in_the_way("/nowhere/at/all", NULL);
-    is_in_the_way(at("data/inner"), "lies in PGDATA");
-    is_in_the_way(at("space/../data/inner"), "lies in PGDATA");
-    is_in_the_way(at("link"), "lies in PGDATA");
-    is_in_the_way(at("link/not/there/yet"), "lies in PGDATA");
-    is_in_the_way(at("data.new/x"), "lies in PGDATA.new");
-    is_in_the_way(at("data.old/x"), "lies in PGDATA.old");
-    is_in_the_way(at("data.old.3/x"), "lies in PGDATA.old");
-    is_in_the_way(root, "holds PGDATA");
+    is_in_the_way(at("data/inner"), "is inside PGDATA");
+    is_in_the_way(at("space/../data/inner"), "is inside PGDATA");
+    is_in_the_way(at("link"), "is inside PGDATA");
+    is_in_the_way(at("link/not/there/yet"), "is inside PGDATA");
+    is_in_the_way(at("data.new/x"), "is inside PGDATA.new");
+    is_in_the_way(at("data.old/x"), "is inside PGDATA.old");
+    is_in_the_way(at("data.old.3/x"), "is inside PGDATA.old");
+    is_in_the_way(root, "contains PGDATA");
 }
 
 /* A copy beside the link would lie on another disk, and stay there. */

@@ -204,7 +204,7 @@ are_not_mixed(const char *old)
     put(version, "older\n");
     assert_int_equal(pg_swap_prepare(&pg, &err), HA_EREFUSED);
     assert_int_equal(pg_swap_aside(&pg, &err), HA_EREFUSED);
-    assert_non_null(strstr(err.text, "remove both"));
+    assert_non_null(strstr(err.text, "Remove both"));
     holds(marker, "kept\n");
     holds(version, "older\n");
     holds("data/PG_VERSION", "15\n");

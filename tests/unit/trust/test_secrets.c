@@ -141,7 +141,7 @@ another_user_cannot_add_a_generation(void **state)
         skip(); /* only root can */
     }
     assert_int_equal(read_with("HA_CLUSTER_SECRET_FILE", "key", SECRETS_ALL), HA_EINVAL);
-    assert_non_null(strstr(err.text, "_OTHER_FILE=key.other: it belongs to user id 4242"));
+    assert_non_null(strstr(err.text, "_OTHER_FILE=key.other: the file belongs to user id 4242"));
     assert_int_equal(chown("key", other, 0), 0);
     assert_int_equal(read_with("HA_CLUSTER_SECRET_FILE", "key", SECRETS_ALL), HA_OK);
 }
@@ -174,7 +174,7 @@ the_secrets_of_level_1_are_used_or_accepted_on_demand(void **state)
 static void
 count_note(void *data, const char *text)
 {
-    *(unsigned *)data += strstr(text, "PCP_PASSWORD is the superuser's") != NULL;
+    *(unsigned *)data += strstr(text, "is the same as the superuser's password") != NULL;
 }
 
 static void

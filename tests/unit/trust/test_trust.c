@@ -201,7 +201,7 @@ time_alone_makes_a_file_bad(void **state)
     trust_keeper_close(&b);
     assert_int_equal(trust_keeper_open(&b, &config, secrets, NOW - TRUST_BACKDATE_S - 120, &err),
                      HA_EINVAL);
-    assert_non_null(strstr(err.text, "or set the clock"));
+    assert_non_null(strstr(err.text, "or correct the clock"));
     assert_int_equal(trust_keeper_open(&b, &config, secrets, NOW, &err), HA_OK);
     assert_int_equal(sk_X509_num(b.http.cas), 1);
     assert_int_equal(trust_keeper_issue_gateway(&b, "", "pool", NOW, &pem, NULL), HA_EREFUSED);
@@ -210,7 +210,7 @@ time_alone_makes_a_file_bad(void **state)
     (void)trust_keeper_refresh(&b, NOW + TRUST_LIFE_S - TRUST_DAY_S);
     assert_non_null(strstr(b.problem, "expires within"));
     (void)trust_keeper_refresh(&b, NOW + TRUST_LIFE_S + 1);
-    assert_non_null(strstr(b.problem, "it expired at"));
+    assert_non_null(strstr(b.problem, "the certificate expired at"));
     assert_int_equal(X509_cmp(b.http.cert, a.http.cert), 0);
     for (size_t i = 0; i < HA_COUNT_OF(files); i++) {
         (void)fclose(files[i]);

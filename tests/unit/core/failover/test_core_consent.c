@@ -422,11 +422,11 @@ the_loss_names_a_primary_whose_timeline_is_not_on_record(void **unused)
     assert_waits(RULE_PRIMARY_LOST);
     assert_false(lab.nodes[N1].core.state.is_opened);
     loss_now(&lab.nodes[N1].core, false, &loss);
-    assert_string_equal(loss.text, "what only 10.0.0.2 has, and no standby received");
+    assert_string_equal(loss.text, "commits on 10.0.0.2 that no standby has received");
     loss_judge(&lab.nodes[N1].core, NULL, false, &loss);
-    assert_string_equal(loss.text, "what only 10.0.0.1 or 10.0.0.2 has, and no standby received");
+    assert_string_equal(loss.text, "commits on 10.0.0.1 or 10.0.0.2 that no standby has received");
     type_accept(N1, false);
-    assert_non_null(strstr(lab.nodes[N1].answer, ", and what 10.0.0.2 wrote: "));
+    assert_non_null(strstr(lab.nodes[N1].answer, ", and anything that 10.0.0.2 wrote: "));
 
     /* Two long addresses do not push the amount out of the answer. */
     const char longest[] = "2001:db8a:1234:5678:9abc:def0:1234:5678";

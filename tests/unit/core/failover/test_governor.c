@@ -190,7 +190,7 @@ static const struct row ROWS[] = {
     {"to be removed: the declared does not come", holder_is_to_go_and_the_declared_does_not_come, 221, COMMAND_HANDOVER, N2, ""},
 
     {"a rebuild goes on while its member is heard", n3_rebuilds, 200, 0, 0, ""},
-    {"a rebuild of a silent member is over", n3_rebuilds_and_is_silent, 265, COMMAND_REBUILD, N3, "10.0.0.3 was silent"},
+    {"a rebuild of a silent member is over", n3_rebuilds_and_is_silent, 265, COMMAND_REBUILD, N3, "10.0.0.3 has not responded"},
     {"a moment's silence ends no rebuild", n3_rebuilds_and_is_silent_for_a_moment, 200, 0, 0, ""},
     {"a new leader has not listened long enough", n3_rebuilds_and_the_leader_is_new, 200, 0, 0, ""},
     {"a removed leader decides nothing", the_leader_was_removed, 262, 0, 0, "no member"},

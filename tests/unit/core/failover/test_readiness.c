@@ -55,17 +55,21 @@ it_names_the_successor_and_the_loss(void **unused)
     (void)unused;
     for (self = N1; self <= W; self++) {
         scene_healthy(&core, self);
-        expect(true, "n2 takes over; the newest writes may be lost (256 bytes now)");
+        expect(
+            true,
+            "n2 takes over automatically; the newest writes could be lost (currently 256 bytes)");
         said_by(N2)->is_nofailover = true;
-        expect(true, "n3 takes over; the newest writes may be lost (512 bytes now)");
+        expect(
+            true,
+            "n3 takes over automatically; the newest writes could be lost (currently 512 bytes)");
         said_by(N2)->pg.replay_lsn = 0x100;
-        expect(true, "n3 takes over; ");
+        expect(true, "n3 takes over automatically; ");
         said_by(N2)->pg.replay_lsn = said_by(N3)->pg.replay_lsn = 0x100;
-        expect(true, "n2 takes over after it has replayed 79 MB");
+        expect(true, "n2 takes over automatically (after replaying 79 MB of WAL)");
         policy(&core, FAILOVER_DECLARED);
-        expect(true, "after you run hactl switchover, n2 takes over");
+        expect(true, "run `hactl switchover` to promote n2");
         commits_wait_for(SYNC_ON, 1);
-        expect(true, "n2 takes over, nothing lost");
+        expect(true, "n2 takes over automatically without data loss");
     }
 }
 
@@ -76,20 +80,22 @@ it_knows_when_nobody_would_be_chosen(void **unused)
     for (self = N1; self <= N3; self++) {
         scene_healthy(&core, self);
         silence(&core, W);
-        expect(false, "no majority would be left; w does not answer");
+        expect(false, "would not be a majority; w does not respond");
         core.raft.servers[W].is_voter = false;
-        expect(false, "no majority would be left");
+        expect(false, "would not be a majority");
         core.state.is_paused = true;
         expect(false, "hactl resume");
         said_by(N1)->lease_left_ms = 0;
         expect(false, "there is no primary");
         said_by(N2)->is_nofailover = said_by(N3)->is_nofailover = true;
-        expect(false, "no standby is fit; n2: it is tagged nofailover; n3: it is tagged");
+        expect(false,
+               "no standby is eligible to become the primary; n2: it has the tag nofailover; n3: "
+               "it has the tag");
         core.state.declaration.max_lag = 100;
         expect(false, "more than HA_MAX_LAG");
         commits_wait_for(SYNC_ON, 1);
         said_by(N3)->pg.run = PG_RUN_STOPPED;
-        expect(false, "heard from 1 of 2 synchronous standbys");
+        expect(false, "1 of 2 synchronous standbys responded");
     }
 }
 
@@ -100,23 +106,27 @@ it_knows_when_the_choice_would_not_end_well(void **unused)
     for (self = N1; self <= W; self++) {
         scene_healthy(&core, self);
         said_by(N3)->pg.replay = PG_REPLAY_PAUSED;
-        expect(false, "does not replay; n3: ");
+        expect(false, "is not replaying WAL; n3: ");
         said_by(N2)->pg.is_streaming = false;
-        expect(false, "does not stream");
+        expect(false, "is not replicating");
         said_by(N3)->health = HEALTH_DISK_LOW;
-        expect(false, "may be chosen is sick; n3: disk low");
+        expect(false, "could be promoted is unhealthy; n3: disk low");
         said_by(N1)->health = HEALTH_HUNG;
-        expect(false, "(hung); type: hactl restart n1; to replace it, type: hactl switchover n2");
+        expect(false,
+               "(hung); to restart it, run: hactl restart n1; to move the primary to another "
+               "member, run: hactl switchover n2");
         said_by(N1)->health = HEALTH_READ_ONLY;
-        expect(false, "(read-only); to replace it, type: hactl switchover n2");
+        expect(false,
+               "(read-only); to move the primary to another member, run: hactl switchover n2");
         commits_wait_for(SYNC_ON, 1);
         said_by(N1)->sync = SYNC_PHASE_FOREIGN;
         expect(false, "hactl guarantee");
         commits_wait_for(SYNC_STRICT, 2);
-        expect(false, "commits would wait");
+        expect(false, "too few standbys would be left to confirm commits");
         commits_wait_for(SYNC_QUORUM, 1);
         said_by(N3)->pg.replay_lsn = 0x100;
-        expect(false, "wait for a standby's replay; n3 has 79 MB to replay");
+        expect(false,
+               "wait for a standby to finish replaying WAL; n3 still has 79 MB of WAL to replay");
     }
 }
 

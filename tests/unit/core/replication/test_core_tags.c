@@ -142,7 +142,7 @@ tags_that_leave_nobody_show_in_the_verdict_and_can_be_taken_back(void **unused)
     lab_run(&lab, 1000);
     core_readiness(&lab.nodes[0].core, &r);
     assert_false(r.is_ready);
-    assert_non_null(strstr(r.text, "it is tagged delay"));
+    assert_non_null(strstr(r.text, "it has the tag delay"));
     lab_power_off(&lab, 0);
     lab_run(&lab, 20000);
     assert_int_equal(lab_primary(&lab), -1);
@@ -226,7 +226,7 @@ a_standby_that_commits_count_on_stays_with_the_primary(void **unused)
     set_node_1_aside(false);
     assert_true(is_recorded(1));
     assert_true(streams(1, 0));
-    assert_non_null(strstr(lab.nodes[1].core.why, "commits count on this node"));
+    assert_non_null(strstr(lab.nodes[1].core.why, "commits wait for this standby"));
 }
 
 static void

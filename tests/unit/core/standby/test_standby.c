@@ -82,7 +82,7 @@ one_that_does_not_gets_a_copy_after_30_s(void **unused)
     (void)unused;
     assert_false(run(30000, 1000, 0));
     assert_true(run(1000, 1000, 0));
-    assert_string_equal(core.rebuild.why, "it could not stream for 30 s");
+    assert_string_equal(core.rebuild.why, "it could not replicate for 30 s");
 }
 
 static void
@@ -93,7 +93,7 @@ one_that_is_refused_keeps_its_data_and_says_why(void **unused)
     assert_false(run(2000, 1000, 0));
     assert_int_equal(core.rule, RULE_NOT_STREAMING);
     assert_false(run(120000, 1000, 0));
-    assert_string_equal(core.why, "no stream: Connection refused");
+    assert_string_equal(core.why, "cannot replicate: Connection refused");
     core.pg.stream_refusal[0] = 0; /* it is let in, and still cannot stream */
     assert_true(run(2000, 1000, 0));
 }

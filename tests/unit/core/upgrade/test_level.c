@@ -212,7 +212,7 @@ a_program_that_is_too_old_does_not_join(void **unused)
     fx.n = 0;
     rules_found(&core, &fx);
     assert_int_equal(core.rule, RULE_TOO_OLD);
-    assert_non_null(strstr(core.why, "needs version 9.1, not " HAWSER_VERSION));
+    assert_non_null(strstr(core.why, "runs Hawser 9.1, but this is " HAWSER_VERSION));
     assert_int_equal(core.durable.id, 0);
     p->answer.level = LEVEL_HIGHEST;
     rules_found(&core, &fx);
