@@ -19,11 +19,11 @@ def advice_on_backups_ends_their_findings(run):
     del lab.env["HA_BACKUP"]
     lab.start()
     lab.wait_primary()
-    follow(lab, "no_backups", before=asks_for("Set HA_BACKUP", set_repository), seconds=120)
+    follow(lab, "no_backups", before=asks_for("set HA_BACKUP", set_repository), seconds=120)
     check(wait_for("the first backup", run.result, 120, every=0.5)["is_good"], run.backups())
 
     run.hactl("backups", "drill", status=1)
-    follow(lab, "drill_fails", before=asks_for("Repair", lambda: archive(n1, 7)),
+    follow(lab, "drill_fails", before=asks_for("Fix that error", lambda: archive(n1, 7)),
            after=pasting(lab, "hactl backup --full", "hactl backups drill"))
 
     hole = archive(n1)
@@ -36,7 +36,8 @@ def advice_on_backups_ends_their_findings(run):
     away = f"{run.dir}/away"
     os.rename(run.repository, away)
     run.hactl("backup", status=1)
-    follow(lab, "backup_fails", before=asks_for("Repair", lambda: os.rename(away, run.repository)),
+    follow(lab, "backup_fails",
+           before=asks_for("Fix that error", lambda: os.rename(away, run.repository)),
            after=pasting(lab, "hactl backup"))
 
     run.hactl("settings", "set", "HA_BACKUP_MAX_AGE=40s")

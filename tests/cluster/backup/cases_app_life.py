@@ -65,17 +65,18 @@ def check_refusals(node, plain, custom):
         return plain.replace(b"CREATE VIEW", line.encode() + b"\nCREATE VIEW")
     packed, trace = gzip.compress(plain), f"{node.dir}/data/ran"
     for dump, text, status in (
-            (b"", "is empty", 4), (b"SELECT 1;\n", "no dump", 4),
-            (plain[:plain.index(b"id;")], "cut short", 4),
-            (plain[:plain.index(b"CREATE INDEX")], "cut short", 4),
-            (custom[:-300], "cut short", 4), (packed[:-4], "cut short", 4),
-            (custom[:6] + b"\x63" + custom[7:], "newer major", 4),
+            (b"", "is empty", 4), (b"SELECT 1;\n", "not a PostgreSQL dump", 4),
+            (plain[:plain.index(b"id;")], "truncated", 4),
+            (plain[:plain.index(b"CREATE INDEX")], "truncated", 4),
+            (custom[:-300], "truncated", 4), (packed[:-4], "truncated", 4),
+            (custom[:6] + b"\x63" + custom[7:], "newer version of pg_dump", 4),
             (re.sub(rb"database version \d+", b"database version 99", plain), "PostgreSQL 99", 4),
             (plain.replace(b"database dump", b"database cluster dump"), "pg_dumpall", 4),
-            (plain.replace(b"EXISTS xml2", b"EXISTS vchord"), "lacks the extension vchord", 4),
+            (plain.replace(b"EXISTS xml2", b"EXISTS vchord"), "does not have the extension vchord",
+             4),
             (plain.decode().encode("utf-16"), "UTF-16", 4),
-            (pg_dump(node, "template1"), "no object", 4),
-            (with_line(f"\\! touch {trace}"), "backslash command", 4),
+            (pg_dump(node, "template1"), "no tables or other objects", 4),
+            (with_line(f"\\! touch {trace}"), "contains the psql command", 4),
             (with_line(f"SELECT 1 \\! touch {trace}\n;"), "syntax error", 1),
             (with_line(f"reset role; copy (select) to program 'touch {trace}';"), "program", 1)):
         load(node, dump, text, status)
@@ -115,7 +116,7 @@ def another_servers_dump_is_loaded_however_it_was_saved(run):
           "owners, statistics, or other applications")
     typed(node, "hactl app restore shop --undo")
     check(as_shop(node, COUNT) == "0", "the former database is not back")
-    says(node, "not whole", "hactl app dump shop >/dev/full", 1)
+    says(node, "the dump is incomplete", "hactl app dump shop >/dev/full", 1)
 
 
 @scenario
@@ -184,7 +185,7 @@ def a_dump_with_all_of_postgis_is_loaded_and_copied(run):
              seconds=120)
     typed(node, "hactl app alter shop --extension postgis_topology --extension postgis_raster")
     as_shop(node, "CREATE TABLE t (at geometry, picture raster)")
-    load(node, pg_dump(node, "old"), "has the dump's data")
+    load(node, pg_dump(node, "old"), "contains the data from the dump")
     typed(node, "hactl app alter shop --locale de-DE --force")
     check(as_shop(node, "SELECT ST_Distance(at, ST_Point(0, 0)) FROM places, spatial_ref_sys "
                   "WHERE srid = 998000") == "5", "rows are missing")
@@ -207,7 +208,7 @@ def a_removed_application_loses_its_data_only_on_request(run):
     says(n1, "in the database postgres", "hactl app remove shop --drop-data", 4)
     n1.sql("REVOKE USAGE ON SCHEMA public FROM shop")
     check([each.ask("SELECT user", 30) for each in sessions] == ["shop"] * 2, "no sessions")
-    says(n2, "its data are kept", "hactl app remove shop; hactl app remove shop")
+    says(n2, "its data is kept", "hactl app remove shop; hactl app remove shop")
     check([each.ask(COUNT, 10) for each in sessions] == [None] * 2, "a session goes on")
     check("authentication failed" in as_shop(n1, COUNT, 2), "it logs in")
     check(n1.sql(COUNT, database="shop") == "1" and len(names(n1)) == 2, "data are gone")

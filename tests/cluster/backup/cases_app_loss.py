@@ -25,7 +25,7 @@ def a_load_and_a_script_fail_when_the_primary_loses_power(run):
                              2, PGPASSWORD="secret")
         wait_for("both to send rows", lambda: load.done() or primary.sql(ROWS) == "2")
         primary.power_off()
-        check("The live database is as it was" in load.result(), load.result())
+        check("The live database is unchanged" in load.result(), load.result())
         script.result()
     primary.start()
     run.lab.wait_healthy()

@@ -95,13 +95,13 @@ def a_bad_migration_is_undone_in_one_database(run):
            "ALTER DATABASE shop RESET ALL", database="shop")
     bad = dump(n1)
     for words, text in (("shop --time '3 weeks ago'", "Nothing was changed"),
-                        (f"absent --time {moment}", "absent"), ("shop --undo", "no former"),
-                        ("postgres --time latest", "the cluster itself")):
+                        (f"absent --time {moment}", "absent"), ("shop --undo", "nothing to undo"),
+                        ("postgres --time latest", "system databases")):
         says(n2, text, f"hactl app restore {words}", 4)
     kept, other = [session(node, "shop") for node in (n1, n2)], session(n1, "postgres")
     said = typed(n2, f"hactl app restore shop --time '{moment}' 2>&1")
-    for text in ("tables will be empty: public.cache", "computed anew: public.total", " UTC",
-                 "without a login: intern", f"kept as {names(n1)[1]}"):
+    for text in ("tables will be empty: public.cache", "will be recomputed: public.total", " UTC",
+                 "without login: intern", f"kept as {names(n1)[1]}"):
         check(text in said, f"no {text!r} in: {said}")
     check_output(run, "app-restore", said)
     check_same(n1, good)
@@ -113,7 +113,7 @@ def a_bad_migration_is_undone_in_one_database(run):
 
     says(n1, "_undone_", "hactl app restore shop --undo")
     check_same(n1, bad)
-    says(n1, "no former", "hactl app restore shop --undo", 4)
+    says(n1, "nothing to undo", "hactl app restore shop --undo", 4)
     n1.sql("CREATE DATABASE shop_before_20200101_000000")
     says(n1, "Dropped: shop_undone_", "hactl app restore shop --finish")
     check(names(n1) == ["shop", "shop_before_20200101_000000"], names(n1))
@@ -157,7 +157,7 @@ def an_interrupted_restore_leaves_the_live_database_and_is_repeated(run):
     check(names(n1) == ["shop"], f"a failed load has left {names(n1)}")
 
     def kill():
-        says(n2, "another hactl app works on shop", command, 4)
+        says(n2, "another hactl app command is already working on shop", command, 4)
         typed(n3, "kill -KILL $(cat pid)")
     n1.sql("CREATE ROLE intern", "CREATE ROLE gate")
     interrupt(n3, n1, command, "COPY", kill, 128 + signal.SIGKILL)
@@ -172,13 +172,13 @@ def an_interrupted_restore_leaves_the_live_database_and_is_repeated(run):
 
     n1.sql("CREATE ROLE gate")
     said = interrupt(n3, n1, command, "COPY", n1.power_off, 1)
-    check("The live database is as it was" in said, said)
+    check("The live database is unchanged" in said, said)
     n1.start()
     clusters.wait_settled(lab)
     primary = lab.wait_primary()
     check_same(primary, live)
     primary.sql("DROP ROLE gate", "DROP DATABASE shop")
-    says(n3, "is set back", command)
+    says(n3, "was restored to", command)
     check(primary.sql(COUNT, database="shop") == "2" and names(primary) == ["shop"], names(primary))
 
 

@@ -23,13 +23,13 @@ def an_hour_of_wal_waits_for_the_repository_and_leaves_no_hole(run):
     node.sql("CHECKPOINT", "CHECKPOINT")
 
     warning = wait_warning(lab, node, "wal_unarchived")
-    check("the disk is full in" in warning["what"] and warning["full_in_s"] > 0, str(warning))
+    check("the disk will be full in" in warning["what"] and warning["full_in_s"] > 0, str(warning))
     check(names[0] in type_command(lab, warning), "the command does not show what fails")
     check(node.metric("hawser_unarchived_bytes") >= SEGMENTS << 20, "WAL was given up")
 
     follow(lab, "wal_unarchived", before=lambda _: os.chmod(run.repository, 0o755), seconds=180)
     archive(node, 1)
-    run.says("no hole", "backups", "verify")
+    run.says("no WAL is missing", "backups", "verify")
     run.found_again("latest")
     lab.wait_primary(node, seconds=180)
     check(node.sql("SELECT sum(n) FROM marks") == str(SEGMENTS + 1), "rows are missing")

@@ -10,10 +10,10 @@ from harness import check, only_full, scenario, wait_for
 
 def tries_the_repository(run):
     run.backed_up(nodes=1, start=False)
-    run.habackup("takes a file", "try", "-", "a")
+    run.habackup("a test file was written", "try", "-", "a")
     run.habackup("is empty", "list", status=1)
-    run.habackup("not found from here", "try", "b", "-", status=1)
-    run.habackup("takes a file", "try", "a", "-")
+    run.habackup("cannot find the test file", "try", "b", "-", status=1)
+    run.habackup("a test file was written", "try", "a", "-")
     check(not glob.glob(f"{run.repository}/*/*"), "the trial has left files")
     os.chmod(f"{run.repository}/backup", 0o500)
     run.habackup("Permission denied", "try", "-", "-", status=1)
@@ -42,15 +42,15 @@ def a_target_is_checked_without_a_restore(run):
     beyond = now(n1)
     os.utime(run.segment(hole), (time.time() + 60,) * 2)  # it was archived late
     for target in "latest", late:
-        run.habackup("leads to the target", "--target", target, "check")
+        run.habackup("the target can be restored", "--target", target, "check")
     for target in "2001-01-01T00:00:00Z", beyond, "FF/0":
-        run.habackup("reach from 20", "--target", target, "check", status=1)
+        run.habackup("cover the time from 20", "--target", target, "check", status=1)
     run.habackup("allowed", "--target", "noon or so", "check", status=1)
     archive(n1)
     os.unlink(run.segment(hole))
-    run.habackup("leads to the target", "--target", early, "check")
+    run.habackup("the target can be restored", "--target", early, "check")
     for target in "latest", late:
-        run.habackup(f"lacks {hole}", "--target", target, "check", status=1)
+        run.habackup(f"is missing the file {hole}", "--target", target, "check", status=1)
 
 
 @scenario
@@ -62,7 +62,7 @@ def the_moment_before_the_last_commit_is_a_target(run):
     archive(n1)
     before, at = (n1.sql(f"SELECT to_json(c.timestamp - interval '{us} microseconds') #>> '{{}}' "
                          "FROM pg_last_committed_xact() c") for us in (1, 0))
-    run.habackup("leads to the target", "--target", before, "check")
+    run.habackup("the target can be restored", "--target", before, "check")
     run.habackup("no commit after that time", "--target", at, "check", status=1)
 
 
@@ -78,8 +78,8 @@ def a_newer_cluster_of_the_same_origin_is_named(run):
     for target in "latest", after:
         named = run.habackup(old, "--cluster", old, "--target", target, "check", status=3)
         check(named == new, f"it names {named!r}")
-    run.habackup("leads to", "--cluster", old, "--target", before, "check")
-    run.habackup("leads to", "--cluster", new, "--target", "latest", "check")
+    run.habackup("can be restored from", "--cluster", old, "--target", before, "check")
+    run.habackup("can be restored from", "--cluster", new, "--target", "latest", "check")
     run.habackup(new, "--cluster", old, "--chosen", "yes", "--target", "latest", "check")
     run.found_again("latest", HA_RESTORE_CLUSTER=old)
-    run.wait_status(f"cluster {new} has the same origin", 120)
+    run.wait_status(f"cluster {new} comes from the same original database", 120)

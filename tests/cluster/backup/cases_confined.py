@@ -28,7 +28,7 @@ def add_tablespace(run, node, name):
 def a_row_in_a_drills_error_is_shown_to_operators_alone(run):
     lab = run.backed_up(nodes=1, HA_BACKUP_DRILL_SQL=(
         "SELECT concat('x', chr(10), 'habackup: row-', 4711)::bool"))
-    run.says("HA_BACKUP_DRILL_SQL fails", "backups", "drill", status=1)
+    run.says("HA_BACKUP_DRILL_SQL failed", "backups", "drill", status=1)
     check("> habackup: row-4711" in lab.hactl("log", "--postgres").stdout, "the error is lost")
     for verb in ("log", "report", "backups", "events"):
         check("row-4711" not in lab.hactl(verb).stdout, f"hactl {verb} shows the row")
@@ -53,7 +53,7 @@ def a_drill_leaves_a_younger_tablespace_and_the_paths_of_settings_alone(run):
 
     n1.sql("DROP TABLE ssd", "DROP TABLESPACE ssd", "CREATE TABLE ssd AS SELECT 1 FROM pg_class")
     archive(n1)
-    run.says("run `hactl backup` first", "backups", "drill", status=1)
+    run.says("Run `hactl backup`, then try again", "backups", "drill", status=1)
     check(not os.listdir(place), "the drill has written where a tablespace was")
     run.hactl("backup")
     run.says("replayed to", "backups", "drill")
@@ -70,8 +70,9 @@ def a_restore_takes_the_directory_of_a_younger_tablespace_only_if_it_is_unused(r
     directory(free)
     before = files_in(used)
     run.found_again("latest")
-    run.wait_status("a tablespace has another server's files", 120)
-    check(f"another server's files: {used}" in n1.log_text(), "the directory is not named")
+    run.wait_status("contains another server's files", 120)
+    check(f"{used} contains another server's files" in n1.log_text(),
+          "the directory is not named")
     check(files_in(used) == before, "the restore has changed another server's files")
     shutil.rmtree(used)
     directory(used)

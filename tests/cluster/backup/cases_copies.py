@@ -41,9 +41,9 @@ def one_database_opens_where_all_do_not_fit(run):
     says(n1, "--dbname", f"hactl backups open --time {moment}", status=4)
     says(n1, "only the database shop", f"hactl backups open --time {moment} --dbname shop")
     says(n1, "after the backup", "hactl backups dump")
-    says(n1, "only another database", "hactl backups dump --dbname postgres", status=4)
+    says(n1, "only a different database", "hactl backups dump --dbname postgres", status=4)
     says(n1, "FATAL", f"psql -h {SOCKET} -U postgres -c 'TABLE pages'", status=2)
-    says(n1, "with only shop", f"hactl backups open --time {moment}", status=4)
+    says(n1, "only the database shop", f"hactl backups open --time {moment}", status=4)
     typed(n1, "hactl backups close")
 
 
@@ -73,13 +73,13 @@ def a_drill_takes_the_databases_in_turns_and_names_those_without_room(run):
     for name in "shop", "wiki":
         add_database(n1, name, 60)
     run.hactl("backup")
-    run.says("HA_BACKUP_DRILL_SQL fails", "backups", "drill", status=1)
+    run.says("HA_BACKUP_DRILL_SQL failed", "backups", "drill", status=1)
     archive(n1, 7)
-    run.says("in 3 turns", "backups", "drill")
+    run.says("in 3 batches", "backups", "drill")
 
     add_pages(n1, 60, "wiki")
     run.hactl("backup")
-    said = run.says("all checksums in the repository match", "backups", "drill", status=1)
+    said = run.says("all backup checksums match", "backups", "drill", status=1)
     check("1 of 3 databases were not restored: wiki" in said, said)
 
     leave_free(room, (SPARE_MB + 200) << 20)
@@ -103,7 +103,7 @@ def a_drill_without_room_is_a_finding_until_another_member_is_named(run):
     finding = follow(lab, "backups_unproven", seconds=120,
                      after=lambda _: run.hactl("backups", "drill", "--node", "n1"))
     check("on n2" in finding["text"] and "restored: postgres" in finding["text"], finding["text"])
-    run.says("drill by n1", "backups", "drill")
+    run.says("drill on n1", "backups", "drill")
     run.says("unknown_member", "backups", "drill", "--node", "n9", "--json", status=4)
 
 
@@ -112,10 +112,10 @@ def a_copy_gives_way_to_the_live_server(run):
     n1, room = with_room(run, 80)
     typed(n1, "hactl backups open --time latest")
     leave_free(room, (SPARE_MB - 1) << 20)
-    n1.wait_logged("the copy was removed")
+    n1.wait_logged("copy was removed")
     wait_for("its room", lambda: not os.listdir(f"{room}/hawser-open"))
 
     add_pages(n1, 100, "postgres")  # the backup knows nothing of these
     leave_free(room, (SPARE_MB + 60) << 20)
-    says(n1, "the copy was removed", "hactl backups open --time latest", status=4)
+    says(n1, "copy was removed", "hactl backups open --time latest", status=4)
     check(not os.listdir(f"{room}/hawser-open"), "files are left")

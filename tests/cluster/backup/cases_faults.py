@@ -14,18 +14,18 @@ def a_hole_and_a_lost_repository_are_reported(run):
     """In the status, the metrics, and to a hook; what the status says to type repairs it."""
     lab = run.backed_up(nodes=1)
     n1 = lab.nodes[0]
-    run.says("drill by n1", "backups", "drill")
+    run.says("drill on n1", "backups", "drill")
     hole = archive(n1)
     archive(n1)
     os.unlink(run.segment(hole))
-    run.says(f"the archive lacks {hole}", "backups", "verify", status=1)
+    run.says(f"the WAL archive is missing the file {hole}", "backups", "verify", status=1)
     run.wait_status("What to do: Run `hactl backup --full`")
     check(metric(n1, "hawser_backup_failures", "verify") == 1, "the metric does not show it")
-    run.says(f"before it the archive lacks {hole}", "backup", "--full")
-    run.says(f"before that the archive lacks {hole}", "backups", "verify")
+    run.says(f"before that backup the WAL archive is missing the file {hole}", "backup", "--full")
+    run.says(f"before that time, the archive is missing {hole}", "backups", "verify")
 
     os.rename(run.repository, f"{run.dir}/gone")
-    run.says(f"{run.repository} lacks this cluster's files", "backup", status=1)
+    run.says(f"{run.repository} does not contain this cluster's files", "backup", status=1)
     check(not os.path.exists(run.repository), "a new repository was made without a question")
     events = wait_for("the hook", lambda: run.events("backup_failed")[2:] and
                       run.events("backup_failed"))
@@ -45,7 +45,7 @@ def damaged_files_are_found(run):
     os.rename(run.segment(last), f"{run.dir}/last")
     # No later one shows it, only how far the archiver is, which the agent reads now and then.
     wait_for("the check to miss it", lambda: lab.hactl("backups", "verify").returncode == 1, 20)
-    run.says(f"the archive lacks {last}", "backups", "verify", status=1)
+    run.says(f"the WAL archive is missing the file {last}", "backups", "verify", status=1)
     bundle = max(glob.glob(f"{run.repository}/backup/*/*F/bundle/*"), key=os.path.getsize)
     run.hactl("backup")
     with open(bundle, "r+b") as f:
@@ -68,7 +68,7 @@ def damaged_pages_expire_nothing_and_are_not_restored(run):
         f.seek(4000)
         f.write(b"rot")
     run.hactl("backup", "--full")
-    run.wait_status("pages with wrong checksums")
+    run.wait_status("corrupted pages (wrong checksums)")
     check([b["has_bad_pages"] for b in run.listed()] == [False, True], f"{run.listed()}")
     run.hactl("backups", "drill")
     run.found_again("latest")
@@ -86,7 +86,7 @@ def a_full_repository_stops_no_write_and_loses_no_wal(run):
         labs.run("sh", "-c", f"cat /dev/zero >{run.repository}/filler", check=False)
         close_segment(n1)
         run.wait_status("WAL archiving fails")
-        run.says("failed: backup by n1", "backup", "--full", status=1)
+        run.says("failed: backup on n1", "backup", "--full", status=1)
         run.hactl("settings", "set", "HA_BACKUP_MAX_AGE=1s")
         run.wait_status("no backup has succeeded since")
         check(n1.metric("hawser_backup_overdue") == 1, "the metric does not show it")
@@ -94,8 +94,8 @@ def a_full_repository_stops_no_write_and_loses_no_wal(run):
         archive(n1)
         run.hactl("settings", "unset", "HA_BACKUP_MAX_AGE")
         wait_for("the next attempt", lambda: run.result()["is_good"], 120, every=1)
-        said = run.says("no hole", "backups", "verify")
-        check("lacks" not in said, said)
+        said = run.says("no WAL is missing", "backups", "verify")
+        check("archive is missing" not in said, said)
         run.wait_no_warning()
     finally:
         labs.run("umount", "--lazy", run.repository)
@@ -106,24 +106,25 @@ def wrong_variables_are_refused(run):
     n1 = run.backed_up(nodes=1, start=False).nodes[0]
     n1.power_on()
     for text, more in (
-            ("HA_BACKUP: no repository", {"HA_BACKUP": "s3://key:secret@bucket"}),
-            ("HA_BACKUP: no repository", {"HA_BACKUP": "/a;rm"}),
-            ("HA_BACKUP: no repository", {"HA_BACKUP": "backups"}),
+            ("HA_BACKUP: invalid repository", {"HA_BACKUP": "s3://key:secret@bucket"}),
+            ("HA_BACKUP: invalid repository", {"HA_BACKUP": "/a;rm"}),
+            ("HA_BACKUP: invalid repository", {"HA_BACKUP": "backups"}),
             ("PGBACKREST_REPO1_S3_ENDPOINT", {"HA_BACKUP": "s3://bucket/path"}),
-            ("HA_BACKUP: no repository", {"HA_BACKUP": "sftp://user:secret@nas/path"}),
-            ("HA_BACKUP: no repository", {"HA_BACKUP": "sftp://user@nas/a;rm"}),
+            ("HA_BACKUP: invalid repository", {"HA_BACKUP": "sftp://user:secret@nas/path"}),
+            ("HA_BACKUP: invalid repository", {"HA_BACKUP": "sftp://user@nas/a;rm"}),
             ("the host key of nas is not pinned", {"HA_BACKUP": "sftp://user@nas/path"}),
-            ("HA_RESTORE_FROM: no key", {"HA_RESTORE_FROM": "sftp://user@nas/path",
-                                         "PGBACKREST_REPO1_SFTP_HOST_FINGERPRINT": "0" * 64}),
-            ("lies in PGDATA", {"HA_BACKUP": f"{n1.pgdata}/backups"}),
+            ("HA_RESTORE_FROM: an SFTP repository needs an SSH key",
+             {"HA_RESTORE_FROM": "sftp://user@nas/path",
+              "PGBACKREST_REPO1_SFTP_HOST_FINGERPRINT": "0" * 64}),
+            ("is inside PGDATA", {"HA_BACKUP": f"{n1.pgdata}/backups"}),
             ("HA_BACKUP_EVERY=daily", {"HA_BACKUP_EVERY": "daily"}),
             ("HA_BACKUP_AT=25:00", {"HA_BACKUP_AT": "25:00"}),
             ("HA_BACKUP_KEEP=0", {"HA_BACKUP_KEEP": "0"}),
             ("HA_BACKUP_PORT=8008", {"HA_BACKUP_PORT": "8008"}),
             ("sets archive_command", {"POSTGRESQL_CONF": "archive_command=true"}),
             ("HA_CLONE_FROM=backup", {"HA_BACKUP": "", "HA_CLONE_FROM": "backup"}),
-            ("a program is missing", {"PATH": "/nowhere"}),
-            ("allowed: with HA_RESTORE_FROM", {"HA_RESTORE_TO": "latest"}),
+            ("a program that is missing", {"PATH": "/nowhere"}),
+            ("only together with HA_RESTORE_FROM", {"HA_RESTORE_TO": "latest"}),
             ("HA_RESTORE_TIMELINE=last", {"HA_RESTORE_FROM": "/old", "HA_RESTORE_TO": "latest",
                                           "HA_RESTORE_TIMELINE": "last"}),
             ("HA_RESTORE_TO=:", {"HA_RESTORE_FROM": "/old"}),
@@ -154,7 +155,7 @@ def an_empty_cluster_expires_nothing_and_a_new_system_continues_the_repository(r
     run.hactl("settings", "set", "HA_BACKUP_KEEP=2")
     run.hactl("backups", "init")
     check([b["label"] == old for b in run.listed()] == [True, False], f"{run.listed()}")
-    run.says("no hole", "backups", "verify")
+    run.says("no WAL is missing", "backups", "verify")
     run.hactl("backups", "drill")
 
 

@@ -37,7 +37,7 @@ def another_node_resumes_the_backup_of_a_dead_standby(run):
     only_the_key_opens_the_port(run, first)
     first.power_off()
     run.open_gate(other)
-    check(f"backup by {other.name}" in backup.result(), backup.result())
+    check(f"backup on {other.name}" in backup.result(), backup.result())
     check("resumable backup" in other.log_text(), "it has begun from nothing")
     check(not run.events("backup_failed"), f"{run.events('backup_failed')}")
     run.says("replayed to", "backups", "drill")
@@ -60,7 +60,8 @@ def a_failover_during_a_backup_loses_neither(run):
     check([b["timeline"] > 1 for b in run.listed()] == [False, True], f"{run.listed()}")
     rows = new.sql("SELECT count(*) FROM hawser_ledger")
     archive(new)
-    check("lacks" not in run.says("from timeline 1 to", "backups", "verify"), "there is a hole")
+    check("archive is missing" not in run.says("timelines 1 to", "backups", "verify"),
+          "there is a hole")
     run.found_again("latest", nodes=lab.nodes[:2])
     lab.wait_primary(n1, seconds=180)
     check(n1.sql("SELECT count(*) FROM hawser_ledger") == rows, "acknowledged rows are missing")
@@ -80,7 +81,7 @@ def the_primary_backs_up_if_its_port_is_closed_and_a_job_can_be_canceled(run):
     run.open_gate(n2)
     n1.exec("nft", "add table inet t; add chain inet t c { type filter hook input priority 0; };"
             "add rule inet t c tcp dport 8432 drop")
-    run.says("backup by n1", "backup")
+    run.says("backup on n1", "backup")
     events = wait_for("the hook", lambda: run.events("backup_failed"))
     check([e["subject"] for e in events] == ["n2"], f"{events}")
 
@@ -89,7 +90,7 @@ def the_primary_backs_up_if_its_port_is_closed_and_a_job_can_be_canceled(run):
 def the_schedule_and_the_retention_follow_the_declaration(run):
     lab = run.backed_up(nodes=1)
     first = run.listed()[0]["label"]
-    run.says("HA_BACKUP sets", "settings", "set", "archive_command=true", status=4)
+    run.says("while HA_BACKUP is set", "settings", "set", "archive_command=true", status=4)
     run.hactl("settings", "set", "HA_BACKUP_EVERY=10s", "HA_BACKUP_KEEP=1", "HA_BACKUP_MAX_AGE=1h")
     wait_for("an incremental backup", lambda: run.listed()[-1]["type"] == "incr", 120, every=2)
     check(run.listed()[0]["label"] == first, "the only full backup is gone")

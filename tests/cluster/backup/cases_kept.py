@@ -30,7 +30,7 @@ def kept_wal_is_archived_and_a_restore_of_its_timeline_has_the_commits(run):
         90, every=0.5)
     time.sleep(1.1)  # "latest" is the timeline that was archived last, by whole seconds
     archive(new, 4)
-    run.says("no hole", "backups", "verify")
+    run.says("no WAL is missing", "backups", "verify")
 
     habackup = os.path.join(os.path.dirname(lab.hactl_path), "../habackup/habackup")
     for timeline, wanted in ("", "1,3,4"), ("1", "1,2"):

@@ -94,7 +94,7 @@ def each_promised_time_of_a_year_on_a_nas_has_its_rows(run):
     shop.trade()
     finding = follow(lab, "repository_fails", seconds=180,
                      before=lambda _: (nas.set_line(is_off=False), shop.trade()))
-    check(f"{nas.address} is off" in finding["text"], finding["text"])
+    check(f"{nas.address} is down or unreachable" in finding["text"], finding["text"])
     run.hactl("backup")
     check(shop.prove("the NAS was off") == len(shop.moments), "the week is not kept")
 
@@ -125,7 +125,7 @@ def with_the_older_pgbackrest_the_idle_limit_is_named(run):
     run.hactl("backup", "--full", status=1)
     finding = follow(lab, "backup_fails", before=lambda _: (
         nas.set_line(bytes_per_s=0), run.hactl("backup")))
-    check("idle limit. Set ClientAliveInterval 0" in finding["text"], finding["text"])
+    check("idle timeout. Set ClientAliveInterval 0" in finding["text"], finding["text"])
     for _ in range(6):
         archive(lab.primary())
     run.hactl("backups", "drill")

@@ -55,7 +55,8 @@ def left_over(node):
 def wait_gone(run, node):
     wait_for("the copy to go", lambda: not left_over(node), 60, saw=lambda: left_over(node))
     wait_for("the status to forget the copy",
-             lambda: "backups are open" not in run.hactl("status", status=None), 30, every=0.5)
+             lambda: "holds a temporary copy" not in run.hactl("status", status=None),
+             30, every=0.5)
 
 
 @scenario
@@ -78,7 +79,7 @@ def a_dropped_table_comes_back_as_the_manual_says(run):
     said = typed(n2, re.sub(r"2027\S+", moment, opening) + " 2>&1")
     check(f"psql -h {SOCKET}" in said, f"no command for psql in: {said}")
     check_output(run, "backups-open", said)
-    run.wait_status("backups are open on n2")
+    run.wait_status("n2 holds a temporary copy")
     says(n2, "read-only", f"psql -h {SOCKET} -U postgres -c 'SET default_transaction_read_only"
          " = off' -c 'CREATE TABLE t ()' shop", status=1)
     check(ask(n2, "SHOW listen_addresses", PGDATABASE="shop") == "", "the copy has a port")
@@ -90,7 +91,7 @@ def a_dropped_table_comes_back_as_the_manual_says(run):
     check(n1.sql(SUM, database="shop") == wanted, "the table has other rows")
     check(n1.sql("INSERT INTO orders DEFAULT VALUES RETURNING id > 5001", database="shop") == "t",
           "the sequence is not restored")
-    says(n1, "no backups are open on n1", dump.partition(">")[0], status=4)
+    says(n1, "no backup copy is open on n1", dump.partition(">")[0], status=4)
     typed(n2, close)
     check(not left_over(n2), f"left: {left_over(n2)}")
     wait_gone(run, n2)
@@ -114,9 +115,9 @@ def a_time_without_a_later_commit_opens_where_all_wal_is(run):
             f" }}; add rule inet lag c tcp sport 5432 ip daddr {n1.ip} drop")
     n2.sql("SET synchronous_commit = local", "INSERT INTO marks VALUES (3)")
     moment = now(n2)
-    says(n1, "lacks the newest WAL", f"hactl backups open --time {moment}", status=4)
+    says(n1, "is missing the newest WAL", f"hactl backups open --time {moment}", status=4)
     check(not left_over(n1), f"left: {left_over(n1)}")
-    run.says("On n2", "backups", "open", "--node", "n2", "--time", "latest")
+    run.says("run on n2", "backups", "open", "--node", "n2", "--time", "latest")
     check(ask(n2, MARKS) == "1 2 3", "the latest data lack a commit")
     n2.exec("nft", "delete table inet lag")
     follow(lab, "backups_open")
@@ -178,10 +179,10 @@ def a_copy_is_refused_early_and_removes_itself(run):
     lab = run.backed_up(nodes=1)
     n1 = lab.nodes[0]
     for moment in "2001-01-01T00:00:00Z", "2999-01-01T00:00:00Z":
-        said = says(n1, "the backups reach from", f"hactl backups open --time {moment}", status=4)
-    first = re.search(r"reach from (\S+)", said)[1]
+        said = says(n1, "cover the time from", f"hactl backups open --time {moment}", status=4)
+    first = re.search(r"cover the time from (\S+)", said)[1]
     says(n1, "03:00:00 UTC", "TZ=UTC hactl backups open --time '2001-01-31 03:00'", status=4)
-    says(n1, "no backups are open", "hactl backups close", status=4)
+    says(n1, "no restored copy is open", "hactl backups close", status=4)
     run.says("--node", "backups", "open", "--time", "latest", status=2)
     place = f"{n1.dir}/data/state/hawser-open"
     n1.exec("mount", "-t", "tmpfs", "-o", "size=200m,mode=777", "tmpfs", place)

@@ -45,7 +45,7 @@ def a_second_repository_is_backed_up_expired_drilled_and_restored_from(run):
                         PGBACKREST_REPO2_TYPE="cifs", PGBACKREST_REPO2_RETENTION_FULL="1",
                         PGBACKREST_ARCHIVE_ASYNC="y", PGBACKREST_DB_INCLUDE="one")
     n1, n2 = lab.nodes
-    check("PGBACKREST_DB_INCLUDE has no effect" in n1.log_text(), "an option is ignored silently")
+    check("PGBACKREST_DB_INCLUDE is ignored" in n1.log_text(), "an option is ignored silently")
     run.hactl("switchover", "n2")
     for _ in range(2):
         run.says("repository 2: ", "backup", "--full")
@@ -81,7 +81,7 @@ def nothing_expires_while_two_options_say_how_much_is_kept(run):
 @only_full
 def a_forgotten_option_does_not_leave_a_single_backup(run):
     lab = run.backed_up(nodes=1, PGBACKREST_REPO1_RETENTION_FULL="1")
-    check("1 counts as 2" in lab.nodes[0].log_text(), "no warning names the option")
+    check("1 is treated as 2" in lab.nodes[0].log_text(), "no warning names the option")
     run.hactl("backup", "--full")
     check(full_backups(run.repository) == 2, "a backup has expired")
     run.hactl("settings", "set", "HA_BACKUP_KEEP=1")
@@ -95,6 +95,6 @@ def the_primarys_port_is_opened_again_for_a_standbys_backup(run):
     n1 = run.backed_up(nodes=2).nodes[0]
     n1.exec("setsid", "-f", "sh", "-c", f"exec python3 -c \"{HOLD_PORT}\" >/dev/null 2>&1")
     wait_for("the port to be taken", lambda: ":8432" in n1.exec("ss", "-ltn").stdout)
-    run.says("backup by n2", "backup")
+    run.says("backup on n2", "backup")
     check(n1.exec("test", "-e", "/run/was-tried", check=False).returncode == 0, "the port was free")
     check(not run.events("backup_failed"), f"{run.events('backup_failed')}")

@@ -41,11 +41,12 @@ def the_first_backup_is_drilled_by_itself_if_there_is_room(run):
     n1.power_on()
     n1.exec("mount", "-t", "tmpfs", "-o", "size=200m", "tmpfs", room)
     run.start()
-    run.wait_status("none was ever restored (no room for a drill)")
-    run.wait_status("The backups are not proven")
+    run.wait_status("no successful test restore yet (the latest test restore was skipped: "
+                    "not enough disk space)")
+    run.wait_status("The backups are not fully tested")
     check(doctor_of_backups(run)["verdict"] != "ok", doctor_of_backups(run))
-    check(run.says("it needs", "backups", "drill", status=1).count("The drill has failed") == 1,
-          "no verdict")
+    said = run.says("MB are needed", "backups", "drill", status=1)
+    check(said.count("The test restore has failed") == 1, "no verdict")
 
     n1.exec("umount", room)
     run.hactl("settings", "set", "HA_BACKUP_DRILL_EVERY=0")
@@ -53,9 +54,9 @@ def the_first_backup_is_drilled_by_itself_if_there_is_room(run):
     n1.start(HA_BACKUP=directory(f"{run.dir}/next"))
     wait_for("a backup in the next repository", lambda: not run.result("drill") and run.result(),
              120, every=0.5, saw=run.backups)
-    run.wait_status("none was ever restored")
+    run.wait_status("no successful test restore yet")
     run.hactl("settings", "unset", "HA_BACKUP_DRILL_EVERY")
-    run.wait_status("restored and drilled 20", 120)
+    run.wait_status("last successful test restore on 20", 120)
     check(doctor_of_backups(run)["verdict"] == "ok", doctor_of_backups(run))
 
 

@@ -20,10 +20,10 @@ def a_dropped_table_is_restored_across_a_failover(run):
     old_id = n1.status()["cluster_id"]
     n1.sql("CREATE TABLE orders AS SELECT g, md5(g::text) FROM generate_series(1, 5000) g")
     said = run.hactl("backup")
-    check("(incr)" in said and "backup by n1" not in said, f"no standby has made it: {said}")
+    check("(incr)" in said and "backup on n1" not in said, f"no standby has made it: {said}")
     wait_for("the port to close", lambda: ":8432" not in n1.exec("ss", "-ltn").stdout)
     check([b["type"] for b in run.listed()] == ["full", "incr"], f"listed: {run.listed()}")
-    run.wait_status("Backup: last good 20")
+    run.wait_status("Backup: last successful backup at 20")
 
     n1.process("archiver").kill(signal.SIGSTOP)
     for value in range(3):
@@ -38,7 +38,7 @@ def a_dropped_table_is_restored_across_a_failover(run):
     moment = new.sql("SET TimeZone = 'Asia/Kolkata'", "SELECT clock_timestamp()")
     new.sql("DROP TABLE orders")
     archive(new)
-    run.says("from timeline 1 to ", "backups", "verify")
+    run.says("timelines 1 to ", "backups", "verify")
 
     kept = n3 if new is n2 else n2  # a standby of the old cluster, which comes back
     end = new.sql("SELECT pg_current_wal_flush_lsn()")
@@ -80,13 +80,13 @@ def restores_end_at_an_lsn_or_at_the_end_or_say_why_not(run):
     archive(n1, 4)
     marks = "SELECT string_agg(n::text, ' ' ORDER BY n) FROM marks"
 
-    for target, why in (("2020-01-01T00:00Z", "no backup leads to the target"),
-                        ("2999-01-01T00:00Z", "the archive ends before the target")):
+    for target, why in (("2020-01-01T00:00Z", "no backup can be restored to that target"),
+                        ("2999-01-01T00:00Z", "the WAL archive ends before the target")):
         run.found_again(target)
         run.wait_status(why, 120)
     os.rename(run.segment(hole), f"{run.dir}/hole")
     run.found_again("latest")
-    run.wait_status(f"the archive lacks {hole}")
+    run.wait_status(f"the WAL archive is missing the file {hole}")
     path = glob.glob(f"{run.repository}/archive/*/*/{hole[:16]}")[0]
     shutil.copy(f"{run.dir}/hole", f"{path}/{hole}-{'0' * 40}.zst")
     os.truncate(run.segment(hole), 20)
@@ -101,7 +101,7 @@ def restores_end_at_an_lsn_or_at_the_end_or_say_why_not(run):
     wait_for("its first backup", lambda: run.result().get("is_good"), 120, every=0.3)
     run.says("replayed to", "backups", "drill")  # its archive begins on a later timeline
     run.found_again("latest")
-    run.wait_status("set HA_RESTORE_CLUSTER")
+    run.wait_status("setting HA_RESTORE_CLUSTER")
     run.found_again("latest", HA_RESTORE_CLUSTER=old_id)
     lab.wait_primary(seconds=120)
     check(n1.sql(marks) == "1 2 3 4", f"at the end: {n1.sql(marks)}")
@@ -144,9 +144,10 @@ def a_standby_is_copied_from_the_repository(run):
         return n3.log_text()
 
     log = copy_n3()
-    check("copied from the repository" in log and "clone copying from" not in log, "by the source")
+    check("copied from the repository" in log and "clone copying the database from" not in log,
+          "by the source")
     os.rename(f"{run.repository}/backup", f"{run.dir}/aside")
-    check("pg_basebackup is next" in copy_n3(), "the repository was not tried")
+    check("next attempt uses pg_basebackup" in copy_n3(), "the repository was not tried")
     clusters.wait_settled(lab)
 
 
@@ -163,17 +164,17 @@ def a_drill_checks_a_copy_and_leaves_nothing(run):
     n1.sql(f"CREATE TABLESPACE far LOCATION '{place}'", "CREATE TABLE t (n int) TABLESPACE far",
            "INSERT INTO t VALUES (1)", "BEGIN", "INSERT INTO t VALUES (2)",
            "PREPARE TRANSACTION 'p'")
-    run.says("backup by n1", "backup", "--full")
+    run.says("backup on n1", "backup", "--full")
     archive(n1, 1)
-    run.says("HA_BACKUP_DRILL_SQL does not return true", "backups", "drill", status=1)
-    run.wait_status("the restore drill on n1 failed")
+    run.says("HA_BACKUP_DRILL_SQL did not return true", "backups", "drill", status=1)
+    run.wait_status("the test restore on n1 failed")
     with open(f"{n2.pgdata}/pg_wal/00000002.history", "w", encoding="ascii") as f:
         f.write("# as the agent skips a number\n")
     shutil.chown(f.name, "postgres")
     run.hactl("switchover", "n2")
     check(archive(n2, 2).startswith("00000003"), "no number was skipped")
-    run.says("drill by n2", "backups", "drill")
-    run.says("drilled 20", "status", status=None)
+    run.says("drill on n2", "backups", "drill")
+    run.says("last successful test restore on 20", "status", status=None)
     for n in lab.nodes:
         check(not os.listdir(f"{n.dir}/data/state/hawser-drill"), f"{n.name} keeps the copy")
     check(n2.sql("SELECT count(*) FROM t") == "1", "the drill has touched the tablespace")

@@ -93,7 +93,8 @@ def gets_out_of_a_full_repository(run):
     close_segment(n1)
 
     def keep_less(finding):
-        check(f"{run.repository} is full" in finding["text"] and "disks last" in finding["text"],
+        check(f"{run.repository} is full" in finding["text"]
+              and "disks will be full" in finding["text"],
               finding["text"])
         check(n1.sql("SHOW archive_timeout") == "0", "segments are closed early")
         run.wait_status(" to about 20")
@@ -102,7 +103,8 @@ def gets_out_of_a_full_repository(run):
     follow(lab, "repository_fails", before=keep_less)
     check(labels(run)[0] == good[1], f"kept: {labels(run)}")
     check_range_begins_with(run, run.listed()[0])
-    check("lacks" not in run.says("no hole", "backups", "verify"), "WAL was dropped")
+    check("archive is missing" not in run.says("no WAL is missing", "backups", "verify"),
+          "WAL was dropped")
     run.wait_no_warning()
 
 
@@ -168,4 +170,4 @@ def wal_is_dropped_only_with_consent_and_a_backup_ends_the_hole(run):
     run.wait_status(" to now")
     typed(n2, f"hactl backups open --time {before}")
     check(ask(n2, MARKS) == "1", "a time before the hole is lost")
-    says(n2, "Closed", "hactl backups close")
+    says(n2, "closed and deleted", "hactl backups close")

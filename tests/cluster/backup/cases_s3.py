@@ -40,7 +40,7 @@ def a_repository_in_s3_is_encrypted_survives_a_stall_and_restores(run):
         wait_for("the S3 server", lambda: f":{PORT}" in lab.client("ss", "-ltn").stdout)
         run.start()
         n1.sql("CREATE TABLE t AS SELECT 'before the stall'")
-        run.says("backup by n2", "backup")
+        run.says("backup on n2", "backup")
 
         server.send_signal(signal.SIGSTOP)
         close_segment(n1, 1)
@@ -48,7 +48,7 @@ def a_repository_in_s3_is_encrypted_survives_a_stall_and_restores(run):
         check(n1.sql("INSERT INTO marks VALUES (2) RETURNING n") == "2", "writes wait for it")
         server.send_signal(signal.SIGCONT)
         archive(n1, 3)
-        run.says("no hole", "backups", "verify")
+        run.says("no WAL is missing", "backups", "verify")
         found = subprocess.run(["grep", "-rlE", "db-system-id", f"{run.dir}/s3"], check=False,
                                capture_output=True, text=True).stdout
         check(not found, f"not encrypted: {found}")

@@ -16,12 +16,12 @@ def a_repository_over_sftp_is_drilled_outlives_a_failover_and_restores(run):
     run.start()
     n1 = lab.nodes[0]
     check(nas.has(archive(n1, 1)), "the server lacks the segment")
-    run.says("backup by n", "backup")
+    run.says("backup on n", "backup")
     run.says("replayed to", "backups", "drill")
 
     n1.power_off()
     check(nas.has(archive(lab.wait_primary(seconds=60), 2)), "the successor does not archive")
-    run.says("no hole", "backups", "verify")
+    run.says("no WAL is missing", "backups", "verify")
 
     # The first pin is that of any other server, such as one for the new cluster's backups.
     run.found_again("latest", HA_BACKUP=run.repository,
@@ -47,9 +47,9 @@ def an_sftp_server_gets_nothing_without_the_right_pin_and_key(run):
         clusters.wait_settled(lab)
 
     n1.start()
-    run.wait_status(f"its host key is {nas.pins['ecdsa']}")
-    run.says(f"its host key is {nas.pins['ecdsa']}", "backups", status=4)
-    check("HOST_KEY_CHECK_TYPE has no effect" in n1.log_text(), "an option is ignored silently")
+    run.wait_status(f"The server presented {nas.pins['ecdsa']}")
+    run.says(f"The server presented {nas.pins['ecdsa']}", "backups", status=4)
+    check("HOST_KEY_CHECK_TYPE is ignored" in n1.log_text(), "an option is ignored silently")
     restart(**{PIN: nas.pins["ecdsa"], KEY: f"{nas.key}.lost"})
     run.says(f"{KEY}: {nas.key}.lost: No such file", "backups", status=4)
     check(not os.listdir(nas.files), "the server has got files")

@@ -56,7 +56,8 @@ def a_time_before_a_failover_has_the_commits_that_it_left_behind(run):
 
     check(restored_marks(run, moment, **old) == "1 2", "the time has other data")
     run.found_again("latest", HA_RESTORE_TIMELINE="9")
-    run.wait_status("Restore fails: the archive has no timeline 9; its newest are: 2 1")
+    run.wait_status("Restore fails: the WAL archive has no timeline 9; "
+                    "its newest timelines are: 2 1")
     check("switchover" not in run.hactl("status", status=None), "a switchover is advised")
     check(restored_marks(run, "latest", HA_RESTORE_TIMELINE="1") == "1 2 3", "not timeline 1")
 
@@ -75,7 +76,7 @@ def a_standby_that_was_promoted_by_hand_spoils_no_restore(run):
     said = n1.exec("runuser", "-u", "postgres", "--", habackup, "--repository", run.repository,
                    "--run-dir", place, "--bin-dir", BIN, "--into", f"{place}/data", "restore",
                    check=False).stderr
-    check("timeline 2 is the highest, but 1 was archived last" in said, said)
+    check("timeline: 2 is the highest, but 1 was archived last" in said, said)
     run.hactl("backup")
     check(restored_marks(run, "latest") == "1 2", "the stray timeline was followed")
 

@@ -43,8 +43,8 @@ def check_story(run, old, new, reign):
     said = run.hactl("events", status=1)
     check(" failover " in said and "  reign " not in said and "(rule 250)" not in said, said)
     said = run.hactl("events", "--tail", "10", "--verbose", status=1)
-    for sentence in (rf"node_lost +{old.name} \({old.ip}\) does not answer",
-                     rf"failover +{new.name} took over from {old.name}.* \(rule 250\)",
+    for sentence in (rf"node_lost +{old.name} \({old.ip}\) is unreachable",
+                     rf"failover +{new.name} replaced {old.name} as the primary.* \(rule 250\)",
                      rf"reign {reign} +role_change +{new.name} changed from replica to primary"):
         check(re.search(sentence, said), said)
 
@@ -101,7 +101,7 @@ def the_helpful_sentence_is_not_drowned_by_a_refused_client(run):
     wait_for("a flood", lambda: len(lines_of(near, since)) > 400, 60, every=0.5)
     client.kill()
     events = "".join("!" if line["event"] == "outage" and line["rule"] == 230 and
-                     "Start it again, or declare another primary" in line["msg"] else "."
+                     "Start that member again, or choose another primary" in line["msg"] else "."
                      for line in lines_of(near, since))
     longest = max(map(len, events.split("!")))
     run.note(f"at most {longest} lines without the sentence")

@@ -32,7 +32,7 @@ def check_switchover_was_announced(run, old, new, reign):
     end = run.wait_recorded("switchover_end", reign=reign)[0]
     check(end["arguments"] == ["switchover_end", "primary", "billing", str(reign)], end)
     check(end["user"] != "0" and end["node"] == end["subject"] == new.name, end)
-    check(f"{new.name} took over from {old.name}" in end["text"], end)
+    check(f"{new.name} replaced {old.name} as the primary" in end["text"], end)
     run.wait_recorded("role_change", node=new.name, role="primary", reign=reign)
     run.wait_recorded("role_change", node=old.name, role="stopped", reign=reign - 1)
     for kind, at in (("switchover_begin", reign - 1), ("switchover_end", reign)):
@@ -67,15 +67,14 @@ def a_switchover_is_announced_once_although_receivers_fail_hang_and_flood(run):
 
     for hook in ("hanging", "flooding"):
         wait_for(f"{hook} to be ended", lambda h=hook: any(
-            f"{h} failed at switchover_end: killed after" in text for text in failures(new, since)),
-            60, saw=lambda: failures(new, since))
+            f"{h} failed to handle the event switchover_end: killed after" in text
+            for text in failures(new, since)), 60, saw=lambda: failures(new, since))
     wait_for("the hook's processes to end", lambda: not processes_of(new, "4242"), 10)
     output = [line["msg"] for line in lines_of(new, since) if line["event"] == "hook_output"]
     check("moody: the pager is broken" in output, "a hook's output is not in the log")
     check(output.count("flooding: flood") == 20, f"{len(output)} lines of output are logged")
     check("hook_output" not in run.lab.hactl("log").stdout, "an observer reads what hooks print")
-    clusters.wait_said(run.lab, "status", f"Hook on {old.name} (hactl log --postgres has its "
-                       "output): moody failed at ")
+    clusters.wait_said(run.lab, "status", f"Hook on {old.name}: moody failed to handle the event ")
     check(new.metric("hawser_hook_failing") == 1 and new.metric("hawser_hook_failures_total") >= 3,
           "the metrics do not say it")
     check(new.status()["reign"]["reign"] == reign and new.is_writable(), "the primary has moved")
@@ -98,19 +97,21 @@ def wrong_hooks_are_refused_before_a_start(run):
     secret = {"HA_WEBHOOK_SECRET_FILE": ""}
     for wrong, words in (
             ({"HA_HOOKS": directory("notify", "notify~", ".git")}, None),
-            ({"HA_HOOKS": "hooks"}, "HA_HOOKS=hooks: not absolute"),
+            ({"HA_HOOKS": "hooks"}, "HA_HOOKS=hooks: not an absolute path"),
             ({"HA_HOOKS": "/nowhere"}, "HA_HOOKS=/nowhere: No such file"),
             ({"HA_HOOKS": directory("README", mode=0o644)}, "README: not an executable file"),
-            ({"HA_HOOKS": directory("a b")}, "a b: not the name of a hook"),
-            ({"HA_HOOKS": directory("pre_promote", "pre_promote.sh")}, "a second pre_promote"),
+            ({"HA_HOOKS": directory("a b")}, "a b: not a valid name for a hook"),
+            ({"HA_HOOKS": directory("pre_promote", "pre_promote.sh")},
+             "more than one hook named pre_promote"),
             ({"HA_HOOKS": directory(*map(str, range(17)))}, "too many hooks"),
             ({"HA_HOOK_TIMEOUT_MS": "60000"}, "HA_HOOK_TIMEOUT_MS=60000"),
-            ({"HA_WEBHOOK_URL": f"file:///{TOKEN}"}, "HA_WEBHOOK_URL: not a URL"),
-            ({"HA_WEBHOOK_URL": f"https://a/{TOKEN}\nupload-file=/x"}, "HA_WEBHOOK_URL: not a URL"),
+            ({"HA_WEBHOOK_URL": f"file:///{TOKEN}"}, "HA_WEBHOOK_URL is not a valid URL"),
+            ({"HA_WEBHOOK_URL": f"https://a/{TOKEN}\nupload-file=/x"},
+             "HA_WEBHOOK_URL is not a valid URL"),
             ({"HA_WEBHOOK_URL": f"https://{TOKEN}" * 99}, "HA_WEBHOOK_URL: too long"),
-            ({"HA_WEBHOOK_URL": ""}, "HA_WEBHOOK_SECRET: it has no effect"),
-            ({**secret, "HA_WEBHOOK_SECRET": TOKEN}, "HA_WEBHOOK_SECRET: not a key"),
-            ({**secret, "HA_WEBHOOK_SECRET": f"whsec_{TOKEN * 4}"}, "SECRET: not a key")):
+            ({"HA_WEBHOOK_URL": ""}, "HA_WEBHOOK_SECRET has no effect"),
+            ({**secret, "HA_WEBHOOK_SECRET": TOKEN}, "HA_WEBHOOK_SECRET is not a valid key"),
+            ({**secret, "HA_WEBHOOK_SECRET": f"whsec_{TOKEN * 4}"}, "SECRET is not a valid key")):
         env = [f"{name}={value}" for name, value in {**node.full_env(), **wrong}.items()]
         done = node.exec("env", "-i", *env, node.haagent, "--check", check=False)
         check(done.returncode == (words is not None) and (words or "") in done.stderr
@@ -126,7 +127,7 @@ def a_flood_of_events_drops_the_oldest_and_a_refusal_is_not_repeated(run):
     run.webhook.answers += [400]
     run.order("hanging", f"while [ -e {Outside.dir}/hanging ]; do sleep 0.1; done")
     n_rounds = 0
-    while not any("too many events wait" in text for text in failures(announcer, since)):
+    while not any("too many events are queued" in text for text in failures(announcer, since)):
         check((n_rounds := n_rounds + 1) < 200, "no event is ever dropped")
         run.hactl("pause")
         run.hactl("resume")

@@ -20,7 +20,7 @@ def was_promoted(node, since):
 
 def type_what_the_status_says(run, begins):
     def is_done():
-        said = re.search(rf"[Tt]ype: hactl ({begins} \S+)", run.lab.hactl("status").stdout)
+        said = re.search(rf"[Rr]un: hactl ({begins} \S+)", run.lab.hactl("status").stdout)
         return said and run.lab.hactl(*said[1].split()).returncode == 0
     wait_for(f"hactl {begins} to be advised, and to work", is_done, 90, every=0.3,
              saw=lambda: run.lab.hactl("status").stdout)
@@ -52,7 +52,8 @@ def under_declared_a_veto_ends_with_what_to_type(run):
     run.order("pre_promote", on(wanted, HANGS))
     old.power_off()
     run.hactl("declare", wanted.ip)
-    wait_for("the status to name the hook", lambda: "pre_promote vetoed the promotion (killed after"
+    wait_for("the status to name the hook",
+             lambda: "pre_promote hook refused the promotion (killed after"
              in run.lab.hactl("status").stdout, 90)
     check(not processes_of(wanted, "4242"), "a process of the hook is left")
     wait_for("the reason",
@@ -88,7 +89,7 @@ def a_holder_without_a_successor_asks_again_and_keeps_its_server(run):
     run.order("pre_promote", f"echo >>{Outside.dir}/asks; exit 1")
     server = wanted.postmaster()
     old.power_off()
-    wait_for("the status to say what to do", lambda: "no other member can take over. Remove the "
+    wait_for("the status to say what to do", lambda: "no other member can take over. Fix the "
              "cause" in run.lab.hactl("status").stdout, 90)
     wait_for("a third question", lambda: read(f"{Outside.dir}/asks").count("\n") >= 3, 60)
     check(server.alive(), "a veto restarted the server")

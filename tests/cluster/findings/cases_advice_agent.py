@@ -57,7 +57,7 @@ def advice_on_an_agents_files_ends_their_findings(run):
 
     install(node, company.issue(node.ip, (-80 * DAY, DAY)))
     follow(lab, "certificate_problem",
-           before=asks_for("Replace the file", lambda: install(node, company.issue(node.ip))))
+           before=asks_for("Replace that file", lambda: install(node, company.issue(node.ip))))
 
     audit = f"{node.full_env()['HA_STATE_DIR']}/audit-operator.jsonl"
     lab.hactl("reload", node.name, check=True)
@@ -110,7 +110,7 @@ def advice_on_an_agents_outputs_ends_their_findings(run):
         reader.send_signal(signal.SIGSTOP)
         node.sql(FLOOD, seconds=120)
         follow(lab, "log_lines_lost",
-               before=asks_for("Repair", lambda: reader.send_signal(signal.SIGCONT)),
+               before=asks_for("If the number grows", lambda: reader.send_signal(signal.SIGCONT)),
                after=asks_for("restarts", lambda: restart(node)))
     finally:
         reader.kill()

@@ -54,14 +54,14 @@ def the_advice_for_a_standby_that_does_not_follow_works(run):
 
     shut(n2, "out", POSTGRES)
     n2.process("walreceiver").kill(signal.SIGTERM)
-    wait_offer(lab, "standby_not_streaming", "in the network")
+    wait_offer(lab, "standby_not_streaming", "open PostgreSQL's port")
     follow(lab, "standby_not_streaming", before=lambda _: reopen(n2))
     wait_settled(lab)
 
     lab.hactl("tags", "set", n3.name, f"upstream={n2.name}", check=True)
     n2.power_off()
-    wait_offer(lab, "tag_not_in_force", "does not answer")
-    follow(lab, "tag_not_in_force", before=asks_for("Look at the member", n2.start), seconds=120)
+    wait_offer(lab, "tag_not_in_force", "does not respond")
+    follow(lab, "tag_not_in_force", before=asks_for("start that member", n2.start), seconds=120)
 
 
 @scenario
@@ -76,7 +76,7 @@ def the_advice_for_a_link_between_agents_that_is_broken_works(run):
     n3.exec("nft", "add table inet shut; add chain inet shut c { type filter hook input priority 0;"
             f" }}; add rule inet shut c ip saddr {n1.ip} tcp dport {AGENT} drop;"
             f" add rule inet shut c ip saddr {n1.ip} tcp sport {AGENT} drop")
-    follow(lab, "reads_refused", before=asks_for("does not answer", reopen, n3), nodes=[n2, n3])
+    follow(lab, "reads_refused", before=asks_for("does not respond", reopen, n3), nodes=[n2, n3])
 
 
 @scenario
@@ -108,7 +108,7 @@ def the_advice_for_damaged_and_for_foreign_data_works(run):
     n2.exec("sh", "-c", f"rm -r {n2.pgdata}; install -d -o postgres {n2.pgdata}")
     n2.exec(*AS_POSTGRES, f"{labs.BIN}/initdb", "--no-sync", "--wal-segsize=1", n2.pgdata)
     with restarted(n2) as stop:  # the finding lasts only a moment longer than each agent
-        follow(lab, "foreign_data", before=asks_for("move its PGDATA away", move_away, stop),
+        follow(lab, "foreign_data", before=asks_for("(PGDATA) to a safe place", move_away, stop),
                nodes=[n1])
 
 
@@ -126,7 +126,7 @@ def the_advice_for_a_primary_with_older_data_and_for_its_own_commits_works(run):
     with open(f"{n1.pgdata}/pg_wal/{segment}", "r+b") as f:
         f.write(bytes(size))
     n1.start()
-    follow(lab, "wal_lost", before=asks_for("if another member has that WAL", n3.start), seconds=90)
+    follow(lab, "wal_lost", before=asks_for("If another member has that WAL", n3.start), seconds=90)
     check(wait_settled(lab).sql("TABLE t") == "1", "the commit is lost")
 
     def read_and_discard(finding):

@@ -35,7 +35,7 @@ def advice_on_missing_and_wrong_gateways_ends_their_findings(run):
         for n in lab.nodes))
 
     g2.power_off()
-    follow(lab, "gateway_lost", before=asks_for("for good", lambda: lab.name_gateways([g1.ip])))
+    follow(lab, "gateway_lost", before=asks_for("permanently", lambda: lab.name_gateways([g1.ip])))
 
     def add_another():
         lab.name_gateways([g1.ip, g2.ip])
@@ -43,8 +43,8 @@ def advice_on_missing_and_wrong_gateways_ends_their_findings(run):
         labs.wait_for("the name to be looked up", lambda: len(lab.views()[1]) == 2, 90, 1)
         g2.wait_right()
     labs.wait_for("every agent to know of one gateway", lambda: all(
-        "start another one" in str(findings(n, "one_gateway")) for n in lab.nodes), 90, 1)
-    follow(lab, "one_gateway", before=asks_for("start another one", add_another))
+        "Start another gateway" in str(findings(n, "one_gateway")) for n in lab.nodes), 90, 1)
+    follow(lab, "one_gateway", before=asks_for("Start another gateway", add_another))
 
     lab.secret_file("other_pass", "not the members' password\n")
     redeploy(g2, PCP_PASSWORD_FILE=f"{lab.dir}/secrets/other_pass")
@@ -59,7 +59,7 @@ def advice_on_a_gateways_settings_ends_their_findings(run):
 
     redeploy(gateway, PGPOOL_CONF="log_statement=on")
     follow(lab, "gateway_interprets",
-           before=asks_for("remove the setting", lambda: correct(gateway)))
+           before=asks_for("Remove that setting", lambda: correct(gateway)))
 
     redeploy(gateway, **BALANCED)
     follow(lab, "gateway_balances",
@@ -76,7 +76,7 @@ def advice_on_a_gateways_settings_ends_their_findings(run):
     correct(gateway, PGPOOL_NUM_INIT_CHILDREN=4)
     gateway.wait_right()
     connect_four()
-    follow(lab, "gateway_full", before=asks_for("raise PGPOOL_NUM_INIT_CHILDREN", enlarge))
+    follow(lab, "gateway_full", before=asks_for("raise both PGPOOL_NUM_INIT_CHILDREN", enlarge))
 
 
 @scenario
@@ -89,7 +89,8 @@ def a_copy_of_a_password_that_the_server_refuses_is_a_finding(run):
     lab.secret_file("users", "same:old\nit's:old\nlocked:old\nunknown:old\nshop:old\n")
 
     def wait_named(roles):
-        labs.wait_for(roles, lambda: re.search(f"for: {roles}[^,]", lab.hactl("doctor").stdout), 60,
+        labs.wait_for(roles,
+                      lambda: re.search(f"through it: {roles}[^,]", lab.hactl("doctor").stdout), 60,
                       1, saw=lambda: findings(n1, "gateway_password"))
     redeploy(gateway, PGPOOL_USERS_FILE=f"{lab.dir}/secrets/users")
     wait_named("it's")

@@ -48,10 +48,11 @@ def the_advice_on_the_way_from_two_members_to_three_works(run):
 
     def add_third():
         said = members_by_hactl(lab, "add", n3.ip)
-        follow(lab, "member_missing", before=asks_for("Start its agent", start_as_told, n3, said))
-        follow(lab, "member_learns", before=asks_for("Keep its agent running", reopen, n3),
+        follow(lab, "member_missing",
+               before=asks_for("Start the Hawser agent", start_as_told, n3, said))
+        follow(lab, "member_learns", before=asks_for("Keep this member running", reopen, n3),
                seconds=120)
-    follow(lab, "too_few_members", before=asks_for("Add members", add_third), nodes=[n1, n2])
+    follow(lab, "too_few_members", before=asks_for("Add machines", add_third), nodes=[n1, n2])
     wait_members(lab, [n1, n2, n3])
 
     members_by_hactl(lab, "replace", n2.name, never.ip)
@@ -80,7 +81,7 @@ def the_advice_for_the_other_one_of_two_members_works(run):
 
     n2.power_off()
     del n2.env["PGDATA"]
-    follow(lab, "no_election", before=asks_for("Start the members", n2.start))
+    follow(lab, "no_election", before=asks_for("start any member", n2.start))
     wait_settled(lab)
 
     empty_state(n2)
@@ -115,7 +116,7 @@ def the_advice_for_an_agent_with_the_wrong_address_or_key_works(run):
         shutil.rmtree(f"{spare.dir}/data")
         spare.start(NODE_IP=None, HA_JOIN="on")
     spare.start(**n3.env, NODE_IP=n3.ip)
-    follow(lab, "double", before=asks_for("Correct the NODE_IP", correct_address), nodes=[n1, n2])
+    follow(lab, "double", before=asks_for("set NODE_IP to", correct_address), nodes=[n1, n2])
     spare.power_off()
 
     def replace_member(_):
@@ -163,5 +164,5 @@ def a_change_of_votes_that_a_disk_holds_up_ends_by_itself(run):
 
     with frozen(disk) as thaw:
         members_by_hactl(lab, "remove", leaving.name)
-        follow(lab, "vote_changes", before=asks_for("it ends by itself", thaw), nodes=[leader])
+        follow(lab, "vote_changes", before=asks_for("ends automatically", thaw), nodes=[leader])
     wait_members(lab, [n1, leader])

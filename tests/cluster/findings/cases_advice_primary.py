@@ -21,7 +21,7 @@ def the_advice_for_a_lost_primary_and_a_lost_majority_works(run):
     n1.power_off()
     wait_offer(lab, "no_primary", "hactl switchover")
     follow(lab, "no_primary")
-    follow(lab, "member_lost", before=asks_for("Check that machine", n1.start))
+    follow(lab, "member_lost", before=asks_for("Check that the machine", n1.start))
     wait_settled(lab)
     # The note would end after ten minutes, and ends sooner with the next planned change.
     follow(lab, "failed_over", after=lambda _: paste(lab, f"hactl switchover {n1.name}"))
@@ -45,7 +45,7 @@ def the_advice_for_commits_without_a_standby_works(run):
     wait_offer(lab, "commits_wait", "HA_SYNC=on")
     follow(lab, "commits_wait")
     n1.sql("CREATE TABLE written ()")
-    follow(lab, "not_guaranteed", before=asks_for("Bring a standby back", n2.start))
+    follow(lab, "not_guaranteed", before=asks_for("Start any standby", n2.start))
     wait_settled(lab)
 
     lab.hactl("tags", "set", n2.name, "nofailover=true", check=True)
@@ -94,7 +94,7 @@ def the_advice_for_a_late_renewal_works(run):
     for n in standbys:
         n.kill_agent(signal.SIGCONT)
     follow(lab, "renewal_late", seconds=90, before=asks_for(
-        "raise HA_SHORT_LEASE_MS", paste, lab, "hactl settings set HA_SHORT_LEASE_MS=12000"))
+        "set HA_SHORT_LEASE_MS=N", paste, lab, "hactl settings set HA_SHORT_LEASE_MS=12000"))
     wait_short_lease(n1, 12000)
 
 

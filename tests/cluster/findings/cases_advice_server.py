@@ -35,7 +35,7 @@ def the_advice_for_stopped_processes_and_swept_sockets_works(run):
 
     def continue_process(finding):
         pid = labs.wait_for("the log to name the process", lambda: re.search(
-            r"stuck_process.* among them (\d+) \(state T\)", node.log_text()))[1]
+            r"stuck_process.* including process (\d+) \(state T\)", node.log_text()))[1]
         node.exec("sh", "-c", command_from(finding, "kill -CONT").replace("PID", pid))
     client = begin(lab, node, SLEEP, "PgSleep")
     node.process(" SELECT").kill(signal.SIGSTOP)
@@ -48,7 +48,7 @@ def the_advice_for_stopped_processes_and_swept_sockets_works(run):
         for process in server:
             process.kill(number)
     send(signal.SIGSTOP)
-    follow(lab, "writes_unconfirmed", before=asks_for("ends by itself", send, signal.SIGCONT))
+    follow(lab, "writes_unconfirmed", before=asks_for("Wait a few seconds", send, signal.SIGCONT))
     wait_settled(lab)
 
     node.exec("sh", "-c", "find /run /dev/shm -name '.s.PGSQL*' -delete; rm -f /dev/shm/*")
@@ -71,7 +71,7 @@ def the_advice_for_a_server_that_takes_no_writes_works(run):
     node.exec("sh", "-c", f"echo \"include 'mislaid.conf'\" >>{conf}")
     node.kill_postmaster()
     follow(lab, "does_not_start", before=asks_for(
-        "Fix what it names", node.exec, "sed", "-i", "/mislaid.conf/d", conf))
+        "Fix that error", node.exec, "sed", "-i", "/mislaid.conf/d", conf))
     wait_settled(lab)
 
     # As a new member, it has never accepted the declared lines; a directory is in the judge's way.
@@ -117,7 +117,7 @@ def the_advice_for_a_disk_without_inodes_and_for_missing_files_works(run):
     os.remove(f"{node.dir}/lib/hstore.so")
     lab.hactl("restart", node.name, check=True)
     follow(lab, "installation_incomplete", seconds=90, before=asks_for(
-        "Install their package", shutil.copy, f"{libraries}/hstore.so", f"{node.dir}/lib"))
+        "Install the missing package", shutil.copy, f"{libraries}/hstore.so", f"{node.dir}/lib"))
 
 
 @scenario
@@ -137,5 +137,5 @@ def the_advice_for_another_collation_and_a_scrub_that_fails_works(run):
     lab.hactl("scrub", "start", check=True)
     wait_finding(lab, "scrub_failed", 120)
     node.wait_logged("scrub_failed")
-    follow(lab, "scrub_failed", before=asks_for("Remove that", node.sql, "DROP DATABASE shop"),
+    follow(lab, "scrub_failed", before=asks_for("Fix that cause", node.sql, "DROP DATABASE shop"),
            after=pasting_from(lab, "hactl scrub start"))

@@ -25,13 +25,13 @@ def advice_on_settings_and_roles_ends_their_findings(run):
 
     lab.hactl("databases", "set", "shop", "owner=keeper")
     follow(lab, "not_as_declared", seconds=120,
-           before=asks_for("Remove the cause", lambda: n1.sql("CREATE ROLE keeper")))
+           before=asks_for("Create the role", lambda: n1.sql("CREATE ROLE keeper")))
 
     conf = f"{n1.pgdata}/postgresql.auto.conf"
     n1.exec("sh", "-c", f"echo 'no such line at all' >>{conf}")
     lab.hactl("settings", "set", "work_mem=5MB")
     follow(lab, "setting_refused", before=asks_for(
-        "Correct the line", lambda: n1.exec("sed", "-i", "/^no such line/d", conf)))
+        "find the wrong line", lambda: n1.exec("sed", "-i", "/^no such line/d", conf)))
 
     n1.sql("ALTER DATABASE postgres ALLOW_CONNECTIONS false", database="template1")
     follow(lab, "logins_fail", seconds=120, before=lambda finding: n1.sql(
@@ -64,7 +64,7 @@ def advice_on_deployments_and_waits_ends_their_findings(run):
 
     redeploy(witness, HA_MAX_LAG="1MB")
     follow(lab, "environment_differs",
-           before=asks_for("deploy again", lambda: redeploy(witness, HA_MAX_LAG=None)))
+           before=asks_for("the same hawser.env", lambda: redeploy(witness, HA_MAX_LAG=None)))
     clusters.wait_settled(lab)
 
     def end_the_pause(finding):
@@ -79,7 +79,7 @@ def advice_on_deployments_and_waits_ends_their_findings(run):
     witness.power_off()
     labs.wait_for("the witness to be missed", lambda: lab.hactl("status").returncode == 5)
     n2.kill_agent(signal.SIGTERM)
-    follow(lab, "restart_waits", before=asks_for("Remove that obstacle", witness.start),
+    follow(lab, "restart_waits", before=asks_for("fix the problem first", witness.start),
            nodes=[n1])
 
 
@@ -88,7 +88,7 @@ def advice_on_a_tagged_declared_primary_ends_its_wait(run):
     lab = run.cluster(nodes=2, lease_ms=6000, failover="declared")
     n2 = lab.nodes[1]
     lab.hactl("tags", "set", n2.name, "nofailover=true", check=True)
-    labs.wait_for("the tag", lambda: "tagged nofailover" in lab.hactl("plan", n2.name).stdout)
+    labs.wait_for("the tag", lambda: "has the tag nofailover" in lab.hactl("plan", n2.name).stdout)
     lab.hactl("declare", n2.name, "--timeout", "3")
     follow(lab, "switchover_waits", seconds=120,
            after=asks_for("hactl tags unset", paste, lab, f"hactl tags unset {n2.name} nofailover"))
@@ -114,6 +114,7 @@ def a_member_whose_disk_hangs_catches_up_with_the_declaration(run):
     witness.exec("fsfreeze", "--freeze", f"{witness.dir}/data")
     try:
         lab.hactl("settings", "set", "HA_MAX_LAG=1MB", "--timeout", "10")
-        follow(lab, "declaration_behind", before=asks_for("it catches up", thaw), nodes=[n1, n2])
+        follow(lab, "declaration_behind", before=asks_for("catches up automatically", thaw),
+               nodes=[n1, n2])
     finally:
         thaw()

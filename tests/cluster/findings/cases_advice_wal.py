@@ -29,7 +29,7 @@ def advice_on_a_slot_that_has_filled_the_disk_ends_its_findings(run):
     follow(lab, "slots_fill_disk",
            before=pasting(lab, "hactl settings set hawser.give_up_slots=on"))
     follow(lab, "slot_lost",
-           before=asks_for("Create each slot", lambda: lab.wait_primary().sql(CREATE_SLOT)))
+           before=asks_for("a new full copy", lambda: lab.wait_primary().sql(CREATE_SLOT)))
 
 
 @scenario
@@ -45,7 +45,7 @@ def advice_on_a_failing_archive_and_its_hole_ends_their_findings(run):
         write_wal(n1, 4)
     archive_by("false")
     follow(lab, "archiver_fails", seconds=120,
-           before=asks_for("Repair the command", lambda: archive_by("true")))
+           before=asks_for("repair it", lambda: archive_by("true")))
 
     # A copy lacks the WAL that waits for the archive, and then takes over.
     archive_by("false")

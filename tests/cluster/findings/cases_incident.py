@@ -14,21 +14,22 @@ URL = f"{MOCK}/json/x"
 CONSEQUENCES_DUE_S = 65  # gateway_lost would be told after 60 s
 LOST = """\
 hawser: member lost (n1)
-CRITICAL: n1 does not answer, so the primary has moved to {new}
-At risk: writes, if another member is lost too
-What to do: Check that machine: switch it on, or repair its network; it then rejoins by itself. \
-If it is up, read its agent's log: deploy/hawser logs for a stack, docker compose logs, or on \
-Debian journalctl -u hawser-agent.
+CRITICAL: n1 is unreachable, so the primary has moved to {new}
+At risk: availability. Writes may stop if another member fails too
+What to do: Check that the machine is running and connected to the network. It rejoins the \
+cluster automatically when it is back. If the machine is running, read the log of its Hawser \
+agent: run deploy/hawser logs on a Swarm, docker compose logs with Compose, or \
+journalctl -u hawser-agent on Debian.
 Since TIME UTC; member_lost; see docs/troubleshooting.md#a-member-does-not-answer
 
-Now: Writes work: {new} is the primary; gateways that lead to it: 1 of 2
-For the whole state, type: hactl status
+Current status: Writes work: {new} is the primary, reachable through 1 of 2 gateways
+For the full status, run: hactl status
 """
 BACK = """\
-hawser: over: member lost (n1)
-OVER: n1 does not answer, so the primary has moved to {new}
+hawser: resolved: member lost (n1)
+RESOLVED: n1 is unreachable, so the primary has moved to {new}
 
-Now: Writes work: {new} is the primary; gateways that lead to it: 2 of 2
+Current status: Writes work: {new} is the primary, reachable through 2 of 2 gateways
 """
 
 
@@ -67,7 +68,7 @@ def a_lost_machine_is_one_message_and_its_return_one_more(run):
         "HA_SYNC": "quorum", "POSTGRES_INITDB_ARGS": "--wal-segsize=1"})
     n1, g1 = lab.nodes[0], lab.gateways[0]
     wait_healthy(lab)
-    both = "gateways that lead to it: 2 of 2"
+    both = "reachable through 2 of 2 gateways"
     labs.wait_for("both gateways", lambda: both in lab.hactl("status").stdout)
 
     lose_power_in_a_commit(lab, n1, g1)
@@ -78,7 +79,7 @@ def a_lost_machine_is_one_message_and_its_return_one_more(run):
     wait_told(mock, 1)
     said = lab.hactl("status").stdout
     run.note(said + lab.hactl("doctor").stdout)
-    check(said.count("  What to do: ") == 1 and "n1 does not answer" in said, said)
+    check(said.count("  What to do: ") == 1 and "n1 is unreachable" in said, said)
     check('code="gateway_lost"' in new.http("/metrics", seconds=10)[1], "the metric hides it")
 
     n1.power_on()
@@ -87,7 +88,8 @@ def a_lost_machine_is_one_message_and_its_return_one_more(run):
     g1.start()
     clusters.wait_settled(lab)
     kept = wait_finding(lab, "diverged")
-    check(kept["severity"] == "note" and "no client was told" in kept["text"], f"{kept}")
+    check(kept["severity"] == "note" and "no client received a confirmation" in kept["text"],
+          f"{kept}")
     wait_healthy(lab)
     wait_told(mock, 2)
     lab.hactl("switchover", next(n.name for n in lab.nodes[1:] if n is not new), check=True)
@@ -123,4 +125,5 @@ def a_failing_archive_is_one_incident_across_a_switchover(run):
     wait_over(lab, "archiver_fails", 180)
     wait_told(mock, 2)
     check([text.splitlines()[0] for text in told(mock)] == [
-        "hawser: archiver fails (n1)", "hawser: over: archiver fails (n1)"], "\n".join(told(mock)))
+        "hawser: archiver fails (n1)", "hawser: resolved: archiver fails (n1)"],
+        "\n".join(told(mock)))

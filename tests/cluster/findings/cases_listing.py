@@ -75,7 +75,7 @@ def only_a_gateway_that_docker_has_not_entered_is_replaced(run):
     for gateway in late, renamed, without_dns, *lost:
         labs.wait_for("a good check", lambda g=gateway: g.hapool("--health").returncode == 0)
     for code in "gateway_lost", "no_gateway":
-        labs.wait_for(code, lambda code=code: "Docker has not entered it" in str(
+        labs.wait_for(code, lambda code=code: "DNS does not list it" in str(
             findings(lab.primary(), code)), 60, 0.3)
     labs.wait_for("both to end", lambda: not any(g.agent.alive() for g in lost), 60)
     check(serving(lab) == {late.name, renamed.name, without_dns.name}, serving(lab))

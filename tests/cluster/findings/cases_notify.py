@@ -69,14 +69,14 @@ def a_test_message_reaches_each_format_and_a_bad_receiver_is_a_finding(run):
         f"slack+{MOCK}/hangs/{TOKEN}"])
     done = lab.hactl("notify", "test")
     check(done.returncode == 1 and "Teams: delivered" in done.stderr
-          and 'ntfy: it answers with the status 404: "No hook at /*/*-*"' in done.stderr
-          and "Slack 2: it does not answer in time" in done.stderr, done.stdout + done.stderr)
+          and 'ntfy: it responds with the status 404: "No hook at /*/*-*"' in done.stderr
+          and "Slack 2: it does not respond in time" in done.stderr, done.stdout + done.stderr)
     slack, discord, teams, telegram = (json.loads(mock.at(word)[0]["body"])
                                        for word in ("slack", "discord", "teams", "telegram"))
     card = teams["attachments"][0]["content"]
     texts = [slack["text"], discord["content"], json.dumps(card["body"]), telegram["text"],
              messages(mock)[0]["text"]]
-    check(all("This is a test message from n1" in text for text in texts), f"{texts}")
+    check(all("This is a test notification from n1" in text for text in texts), f"{texts}")
     check(telegram["chat_id"] == "-17" and mock.at("beat")[0]["method"] == "GET", f"{telegram}")
     wait_finding(lab, "receiver_fails")
     check("Notifications: Slack, Discord, Teams, Telegram, JSON, heartbeat, ntfy, Slack 2\n"
@@ -108,7 +108,7 @@ def a_lost_primary_and_its_return_give_few_messages_and_an_update_none(run):
     labs.wait_for("a heartbeat", lambda: mock.at("beat"))
     lost.power_off()
     text = wait_message(mock, "began", "member_lost")["text"]
-    check("n1 does not answer" in text and "At risk: " in text and "What to do: " in text, text)
+    check("n1 is unreachable" in text and "At risk: " in text and "What to do: " in text, text)
     wait_message(mock, "began", "failed_over")
     labs.wait_for("another member's heartbeat",
                   lambda: any(r["from"] != lost.ip for r in mock.at("beat")), 120, 1)
@@ -230,7 +230,7 @@ def a_real_ntfy_and_a_real_mail_server_get_names_as_text(run):
         labs.wait_for("all three to be told", lambda: mails(run.dir) and ask_ntfy(lab)
                       and mock.at("slack"), 120, 1, saw=lambda: lab.hactl("status").stdout)
         pushed, mail = ask_ntfy(lab)[0], mails(run.dir)[0]
-        check("mail 2: it offers no TLS" in wait_finding(lab, "receiver_fails")["text"]
+        check("mail 2: it does not support TLS" in wait_finding(lab, "receiver_fails")["text"]
               or len(findings(lab.nodes[0], "receiver_fails")) > 1, "mail goes without TLS")
     text = next(part for part in mail.walk() if not part.is_multipart()).get_content()
     plain = HOSTILE.replace("`", "")

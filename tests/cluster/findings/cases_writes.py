@@ -32,15 +32,16 @@ def no_agent_is_green_without_a_gateway_or_while_writes_are_refused(run):
     lab, _ = cluster(run, bouncers=1)
     labs.wait_for("the gateway's word", lambda: lab.primary().status()["expected_gateways"])
     wait_healthy(lab)
-    said = check_status(lab, r"Writes work: n\d is the primary; gateways that lead to it: 1 of 1\n"
-                             r"Ready for a failover: .*\nCommits: .*\nProven backup: none, .*\n"
-                             r"Notifications: nobody is told", 0)
+    said = check_status(lab, r"Writes work: n\d is the primary, reachable through 1 of 1 gateway\n"
+                             r"Ready for a failover: .*\nCommits: .*\nLast test restore: none, .*\n"
+                             r"Notifications: not configured", 0)
     check(not re.search(r"\bdown\b|would stop|\baway\b", said), said)
 
     lab.bouncers[0].power_off()
     check_not_green_in_time(lab, time.monotonic())
     wait_finding(lab, "no_gateway")
-    check_status(lab, "Writes fail: No PgBouncer serves: .*it has vanished", 6)
+    check_status(lab, "Writes fail: No PgBouncer gateway can connect applications to the "
+                      "primary: .*it has stopped reporting", 6)
     check(lab.hactl("doctor").returncode == 1, "doctor finds no problem")
     follow(lab, "no_gateway")
     lab.bouncers[0].has_served = False
@@ -48,7 +49,8 @@ def no_agent_is_green_without_a_gateway_or_while_writes_are_refused(run):
 
     lab.hactl("settings", "set", "default_transaction_read_only=on", check=True)
     wait_finding(lab, "writes_refused")
-    check_status(lab, "Writes fail: n.: the primary; default_transaction_read_only is on", 6)
+    check_status(lab, "Writes fail: n.: running as the primary, but clients cannot write, "
+                      "because default_transaction_read_only is on", 6)
     lab.hactl("settings", "unset", "default_transaction_read_only", check=True)
     wait_healthy(lab)
 
@@ -63,7 +65,7 @@ def a_frozen_or_cut_off_pooler_is_found_by_its_probe(run):
         for gateway in frozen:
             signal_pooler(gateway, signal.SIGSTOP)
         check_not_green_in_time(lab, time.monotonic())
-        check(f"No {title} serves" in wait_finding(lab, "no_gateway")["text"], title)
+        check(f"No {title} gateway can connect" in wait_finding(lab, "no_gateway")["text"], title)
         for gateway in frozen:
             signal_pooler(gateway, signal.SIGCONT)
         wait_healthy(lab)

@@ -302,7 +302,7 @@ def strict_logins_keep_to_tls_and_lenient_ones_work_as_before(_run, lab):
         text = g.exec("cat", "/run/hapool/pool_passwd").stdout
         return [role for role in declared if f"\n{role}:" in text]
     wait_for("one password", lambda: held() == ["clerk"], 30, every=0.3, saw=held)
-    g.wait_logged("it is declared with superuser")
+    g.wait_logged("it has the attribute superuser")
     for port in ports_of(g):
         wait_in(port, "boss")
         check(gets_in(port, "wary") and gets_in(port, "wary", "postgres", False)

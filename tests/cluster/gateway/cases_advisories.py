@@ -52,9 +52,9 @@ def pgpool_runs_no_watchdog_and_takes_no_certificate_for_a_login(_run, lab):
         rules = g.exec("grep", "-v", "^#", "/run/hapool/pool_hba.conf").stdout
         check(set(re.findall(r"\S+$", rules, re.M)) <= {"reject", "password", "scram-sha-256"},
               f"{env}: {rules}")
-    for name, value, why in (("PGPOOL_CONF", "use_watchdog=on", "set by hapool"),
-                             ("PGPOOL_CONF", " Use_Watchdog = 1", "set by hapool"),
-                             ("PGPOOL_CONF", "include=/dev/null", "set by hapool"),
+    for name, value, why in (("PGPOOL_CONF", "use_watchdog=on", "Hawser manages it"),
+                             ("PGPOOL_CONF", " Use_Watchdog = 1", "Hawser manages it"),
+                             ("PGPOOL_CONF", "include=/dev/null", "Hawser manages it"),
                              ("PGPOOL_CONF", "wd_authkey=a\nuse_watchdog=on", "control character"),
                              ("PGPOOL_HBA", "hostssl all all all cert", "the method reject")):
         g.env = {name: value}

@@ -195,17 +195,17 @@ def pgbouncer_takes_settings_and_refuses_wrong_ones_by_name(_run, lab):
     b = lab.bouncers[0]
     for name, value, words in (
             ("PGBOUNCER_CONF", "default_pool_size=3|pool_sise=3", "pool_sise=3: PgBouncer 1."),
-            ("PGBOUNCER_CONF", "pool_mode=fast", "refuses the value"),
-            ("PGBOUNCER_CONF", "AUTH_TYPE=trust", "auth_type is set by hapool"),
+            ("PGBOUNCER_CONF", "pool_mode=fast", "does not accept this value"),
+            ("PGBOUNCER_CONF", "AUTH_TYPE=trust", "auth_type cannot be set here"),
             ("PGBOUNCER_CONF", "verbose=0\nauth_type=trust", "control character"),
             ("PGBOUNCER_CONF", "%include /etc/passwd", "entry 1"),
             ("PGBOUNCER_CONF", "verbose=0|verbose=1", "twice"),
             ("PGBOUNCER_CONF", "server_tls_sslmode=disable", "allowed: verify-full"),
             ("PGBOUNCER_PORT", "0", "allowed"), ("PGBOUNCER_READ_PORT", PORT, "the same"),
-            ("PGBOUNCER_SESSION_PORT", READ_PORT, "PGBOUNCER_READ_PORT is the same"),
+            ("PGBOUNCER_SESSION_PORT", READ_PORT, "PGBOUNCER_READ_PORT uses the same port"),
             ("PGBOUNCER_PEERS", "a,b:6432", "b:6432; allowed"), ("PGBOUNCER_PEERS", "a'b", "a'b"),
             ("HA_WAIT_MS", "soon", "allowed"), ("HA_CLIENT_TLS", "yes", "required"),
-            ("HA_GATEWAY", "pgcat", "pgbouncer"), ("HAPOOL_PGBOUNCER", "/bin/true", "not run"),
+            ("HA_GATEWAY", "pgcat", "pgbouncer"), ("HAPOOL_PGBOUNCER", "/bin/true", "cannot run"),
             ("HA_POOLER_SECRET_FILE", "", "not set"), ("HA_TLS_CA_FILE", "/nowhere", "")):
         done = b.hapool("--check", **{name: value})
         check(done.returncode == 1 and name in done.stderr and words in done.stderr,
@@ -432,11 +432,11 @@ def pgbouncer_reloads_revives_and_drains(_run, lab):
                           every=0.1)
         b.kill_agent(signal.SIGSTOP)
         labs.wait_for("a frozen hapool to fail its health check", lambda: b.exec(
-            "touch", "-d", "-1 min", "/run/hapool") and "stood" in b.hapool("--health").stdout)
+            "touch", "-d", "-1 min", "/run/hapool") and "stalled" in b.hapool("--health").stdout)
         b.kill_agent(signal.SIGCONT)
         labs.wait_for("it to be well again", lambda: b.hapool("--health").returncode == 0)
         b.kill_agent(signal.SIGTERM)
-        b.wait_logged("drain: clients have 60000")
+        b.wait_logged("drain: shutting down; waiting up to 60000")
         check(session.ask(f"COMMIT; {ROW}") == once(b, ROW) == p.ip, "a client was not served")
         session.kill()
         b.stop_agent(30)

@@ -82,7 +82,7 @@ def pgbouncer_keeps_sessions_on_their_port_and_no_switchover_waits_for_them(_run
     forced = old.metric("hawser_holds_forced_total")
     expect(inside.ask(f"BEGIN; {SERVER}"), old.ip)
     lab.hactl("declare", new.ip, check=True)
-    b.wait_logged(f"pause: port {SESSION_PORT}: clients wait\n", seconds=60)
+    b.wait_logged(f"pause: port {SESSION_PORT}: client connections are paused\n", seconds=60)
     comer = Session(b, SESSION_PORT).send(SERVER)
     labs.wait_for("the new client to wait", lambda: b.count("cl_waiting", SESSION_PORT) == 1)
     expect(listener.ask(SERVER), old.ip)
@@ -136,7 +136,7 @@ def pgbouncer_cancels_a_query_on_every_port(_run, lab):
 def pgbouncer_passes_a_cancel_request_to_the_gateway_that_has_the_client(_run, lab):
     """A load balancer takes the gateways in turn. Before 1.19 the log says that it cannot."""
     if version() < (1, 19):
-        lab.bouncers[0].wait_logged("PGBOUNCER_PEERS is not used, as it needs PgBouncer 1.19")
+        lab.bouncers[0].wait_logged("PGBOUNCER_PEERS is ignored, because it needs PgBouncer 1.19")
         return
     for order in (lab.bouncers, lab.bouncers[::-1]):
         with balancer.in_turn(lab, order):

@@ -94,8 +94,9 @@ def a_gateway_waits_for_the_primary_and_starts_as_the_agents_say(run):
     lab.up()
     g = lab.gateways[0]
     g.start()
-    labs.wait_for("hapool to wait", lambda: "wait: no agent answers" in g.log_text(), 20)
-    check("waits for a primary" in g.hapool("--health").stdout, "it does not say that it waits")
+    labs.wait_for("hapool to wait", lambda: "wait: the gateway cannot start yet, because no agent "
+                  "responds" in g.log_text(), 20)
+    check("waiting for a primary" in g.hapool("--health").stdout, "it does not say that it waits")
     lab.start()
     lab.wait_healthy()
     lab.gateways[1].start()
@@ -563,7 +564,7 @@ def a_gateway_restarted_in_the_middle_and_one_that_no_agent_reaches(run, lab):
     also.wait("W", begun, host=new.ip)
     g.wait_right()
     quiet.wait_right()
-    quiet.wait_logged("repair:", f"port {gateways.PORT} leads to {new.ip}")
+    quiet.wait_logged("repair:", f"port {gateways.PORT} now routes connections to {new.ip}")
     quiet.wait_well()
 
     def is_unreached():  # a new Raft leader knows it when its first session has timed out
@@ -587,11 +588,12 @@ def the_status_says_when_one_gateway_serves_or_none(_run, lab):
         check(text in lab.hactl("doctor").stdout, "the doctor does not say it")
         check(metric(lab, "hawser_gateways_serving") == serving, "the metric differs")
     labs.wait_for("both to serve", lambda: metric(lab, "hawser_gateways_serving") == 2, 60, 0.3)
-    labs.wait_for("two to be enough", lambda: "Pgpool-II serves" not in lab.hactl("status").stdout)
+    labs.wait_for("two to be enough", lambda: not re.search("(Only one|No) Pgpool-II gateway",
+                                                            lab.hactl("status").stdout))
     lab.gateways[0].stop_agent()
-    wait_told("Only one Pgpool-II serves", 1)
+    wait_told("Only one Pgpool-II gateway is working", 1)
     lab.gateways[1].stop_agent()
-    wait_told("No Pgpool-II serves", 0)
+    wait_told("No Pgpool-II gateway can connect", 0)
     for g in lab.gateways:
         g.start()
 
@@ -645,9 +647,10 @@ def a_wrong_pcp_password_is_said_once_and_shown(_run, lab):
         "is_password_refused") and lab.views()[1][g.ip], 60)
     check(view["rule"] == 421 and not view["is_right"], f"{view}")
     shown = lab.hactl("gateway")
-    check(shown.returncode == 1 and "PCP refuses the password" in shown.stdout, shown.stdout)
+    check(shown.returncode == 1 and "(PCP) refuses the password" in shown.stdout, shown.stdout)
     leader = next(n for n in lab.nodes if n.init and n.status()["raft"]["is_ready"])
-    said = [x for x in leader.log_text().splitlines() if f"{g.ip}: PCP refuses" in x]
+    said = [x for x in leader.log_text().splitlines()
+            if f"{g.ip}: Pgpool's control port (PCP) refuses" in x]
     check(len(said) == 1, f"it was said {len(said)} times: {said[:3]}")
     lab.secret_file("other_pcp", gateways.PCP + "\n")  # hapool sees that the file changed
     labs.wait_for("the password to be taken",
@@ -692,7 +695,7 @@ def a_member_that_joins_becomes_a_node_of_the_running_gateway(run):
     check(pids and labs.children(g.agent.pid) == pids, "Pgpool was restarted")
     t.stop()
     g.stop_agent(20)
-    check("Pgpool-II ended" in g.log_text(), "hapool did not wait for Pgpool")
+    check("Pgpool-II exited" in g.log_text(), "hapool did not wait for Pgpool")
     labs.wait_for("the read port's Pgpool to end too", lambda: not any(p.alive() for p in pgpool))
     audit(lab, t, refused=len(t.lines("w")))  # a restart of its server cuts a session at any word
 

@@ -289,7 +289,7 @@ def the_next_client_of_pgpool_reuses_a_server_connection(_run, lab):
     old = posing_as(lab, gateways.PGPOOL, "pgpool-II version 4.3.14")
     wait_replayed(lab)
     g = gateway(lab, HAPOOL_PGPOOL=old, PGPOOL_CONF="connection_cache=on")
-    g.wait_logged("lacks the fix of CVE-2025-46801")
+    g.wait_logged("does not have the fix for CVE-2025-46801")
     check(len({server_pid(g, login) for _ in range(6)}) == 6, "it reuses connections all the same")
 
 
@@ -327,10 +327,11 @@ def listed_and_declared_roles_log_in_through_pgpool_by_scram(_run, lab):
         lab.hactl("roles", "set", name, "login", f"password_file=s{k}", check=True)
     labs.wait_for("the declared role to need no TLS", lambda: plain(declared[0]) == "de:clared", 30,
                   saw=lambda: plain(declared[0]))
-    g.wait_logged("the role lengthy needs TLS")
+    g.wait_logged("the role lengthy can log in through Pgpool-II only with TLS")
     wait_login(g, declared[1])
     lab.secret_file("users", "postgres:x\nhUsH\n")
-    g.wait_logged("/users: line 2: allowed: ROLE:PASSWORD; the old files stay")
+    g.wait_logged("/users: line 2: allowed: ROLE:PASSWORD; "
+                  "the gateway keeps using the previous files")
     check(plain(SUPERUSER) == "postgres" and "hUsH" not in g.log_text(), plain(SUPERUSER))
     for text in ("a:" + "hUsH" * 32, "a:hUsH\na:hUsH", ":hUsH", 'a"b:hUsH', "a:"):
         lab.secret_file("users", text)
@@ -404,9 +405,10 @@ def a_full_pgpool_is_well_and_says_that_it_is_full(_run, lab):
     for sslmode in ("require", "disable", "prefer") * 2:
         said = ask(g, "", sslmode=sslmode)
         check("too many clients" in said, f"sslmode={sslmode}: {said}")
-    g.wait_well("alive and full")
+    g.wait_well("alive, but all connection slots are in use")
     labs.wait_for("the metric", lambda: metric(lab, "hawser_gateways_full") == 1, 60, 0.5)
-    labs.wait_for("the doctor to say it", lambda: "is full: all 40 sessions are in use"
+    labs.wait_for("the doctor to say it",
+                  lambda: "is full and refuses new clients: all 40 connections are in use"
                   in lab.hactl("doctor").stdout, saw=lambda: lab.hactl("doctor").stdout)
     said = {s.communicate("COMMIT; SELECT 'done';")[0] for s in sessions}
     check(said == {"done\n"}, said)
@@ -430,7 +432,7 @@ def clients_of_a_full_pgpool_wait_their_turn(_run, lab):
             served.append(int(session.value(f"SELECT {number}")))
     with concurrent.futures.ThreadPoolExecutor(20) as pool, first, second:
         visits = [pool.submit(visit, number, connected(g)) for number in range(20)]
-        g.wait_well("alive and full")
+        g.wait_well("alive, but all connection slots are in use")
         check(not any(v.done() for v in visits), f"these did not wait: {served}")
         first.close()
         for v in visits:
@@ -657,7 +659,7 @@ def pgpool_lets_its_clients_finish_before_it_stops(_run, lab):
     g = gateway(lab, PGPOOL_DRAIN_MS="60000")
     session = open_session(g)
     g.kill_agent(signal.SIGTERM)
-    g.wait_logged("clients have 60000 ms")
+    g.wait_logged("waiting up to 60000 ms")
     check(logs_in(g, SUPERUSER), "a client that was still sent here is refused")
     said = session.communicate("COMMIT; SELECT 'done';")[0]
     check(said == "done\n", said)

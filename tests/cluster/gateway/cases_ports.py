@@ -85,10 +85,11 @@ def the_read_port_spreads_whole_sessions_behind_the_same_door(_run, lab):
             said = visit(g, port, **wrong)
             check(error in said, f"{wrong} at port {port}: {said}")
     labs.wait_for("hactl gateway to explain the standbys", lambda: lab.hactl(
-        "gateway").stdout.count("serves the read port") == 6 and lab.views()[0] == 0)
+        "gateway").stdout.count("receives the connections of the read port") == 6
+        and lab.views()[0] == 0)
     uri = lab.hactl("uri", "--read-only", "--gateway", f"{g.ip},other", check=True).stdout
     check(f"@{g.ip}:{READ_PORT},other:{READ_PORT}/" in uri, uri)
-    g.wait_well(f"port {READ_PORT} leads to")
+    g.wait_well(f"port {READ_PORT} routes connections to")
 
 
 @contextlib.contextmanager
@@ -163,7 +164,7 @@ def the_read_ports_pgpool_is_replaced_and_writers_notice_nothing(_run, lab):
     g = lab.gateways[0]
     with connect(g, PORT) as writer:
         g.exec("sh", "-c", "kill -9 $(cat /run/hapool/read/pgpool.pid)")
-        g.wait_logged("has ended; starting another")
+        g.wait_logged("has exited; starting a new one")
         labs.wait_for("a read", lambda: visit(g, READ_PORT) in g.readers())
         g.wait_well()
         check(where(writer) == lab.primary().ip, "the writer's session has ended")
@@ -192,7 +193,7 @@ def without_a_primary_the_usual_port_says_so_or_reads_as_it_did(_run, lab):
     g.wait_detached(old)
     standbys = {n.ip for n in others(lab, old)}
     said = visit(g, PORT)
-    check("the cluster has no primary now" in said, said)
+    check("the cluster has no primary database server" in said, said)
     check(visit(g, READ_PORT) in standbys, "the read port does not serve")
     g.wait_well()
     check(plain.exec("grep", "^search_primary", "/run/hapool/pgpool.conf").stdout.endswith(" 1\n"),

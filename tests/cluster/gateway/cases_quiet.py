@@ -124,7 +124,7 @@ def switchovers_cost_no_error(run, lab):
         go_on(loads)
     end_loads(run, loads)
     labs.wait_for("hactl to name the gateways",
-                  lambda: lab.hactl("gateway").stdout.count("holds its clients") == 3,
+                  lambda: lab.hactl("gateway").stdout.count("pauses client connections") == 3,
                   saw=lambda: lab.hactl("gateway"))
 
 
@@ -265,10 +265,10 @@ def a_long_transaction_is_ended_or_calls_the_work_off(run):
     settle(lab)
     transaction = Transaction(lab, lab.bouncers[0])
     done = lab.hactl("restart", yields.ip)
-    check(done.returncode != 0 and "outlasts HA_PAUSE_MS" in done.stderr, done.stderr)
+    check(done.returncode != 0 and "not finish within HA_PAUSE_MS" in done.stderr, done.stderr)
     go_on(loads)
     declare(goes)
-    labs.wait_for("the call-off", lambda: "put the switchover off" in lab.hactl("status").stdout)
+    labs.wait_for("the call-off", lambda: "switchover is postponed" in lab.hactl("status").stdout)
     go_on(loads)
     if run.is_full:
         labs.holds_for("the primary to stay", lambda: yields.metric("hawser_reign") == 2, 60,

@@ -477,7 +477,7 @@ def a_closed_database_postgres_keeps_nobody_out_of_pgpool(_run, lab):
     lab.nodes[0].sql("ALTER DATABASE postgres CONNECTION LIMIT 0")
     check((got := verdict(at(g), login)).pid, got)
     lab.nodes[0].sql("ALTER DATABASE template1 CONNECTION LIMIT 0; ALTER ROLE apart PASSWORD 'two'")
-    check("cannot look the role up" in (said := ask(g, "", ("apart", "two"), "apart")), said)
+    check("cannot look up the role" in (said := ask(g, "", ("apart", "two"), "apart")), said)
     lab.nodes[0].sql(*(f"ALTER DATABASE {d} CONNECTION LIMIT -1"
                        for d in ("postgres", "template1")))
 

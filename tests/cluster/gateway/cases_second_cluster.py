@@ -34,12 +34,12 @@ def gateways_refuse_another_cluster_and_return_to_their_own(run, lab):
     labs.wait_for("the second cluster", lambda: n1.is_writable() and n2.is_streaming(), 120)
     for g in both:
         check(g.sql("SELECT 1", check=False, seconds=3) is None, f"{g.name} serves the other one")
-        g.wait_logged(f"{n1.ip} is refused")
+        g.wait_logged(f"not using {n1.ip}:")
     bouncer = lab.bouncers[0]
     bouncer.power_off()
     said = len(bouncer.log_text())
     bouncer.start(HA_CLUSTER_ID=cluster_id)
-    labs.wait_for("its refusal", lambda: f"{n1.ip} is refused" in bouncer.log_text()[said:])
+    labs.wait_for("its refusal", lambda: f"not using {n1.ip}:" in bouncer.log_text()[said:])
     check(bouncer.sql("SELECT 1", check=False, seconds=3) is None, "the ID does not bind it")
     for n in n1, n2:
         n.power_off()

@@ -379,7 +379,8 @@ def without_a_primary_a_login_ends_after_its_wait_and_learns_why(_run, lab):
         began = time.monotonic()
         said = visit(g, PORT, sslmode="require")
         waited = time.monotonic() - began
-        check("no primary now" in said and 1.9 < waited < 5 * labs.stretch(), f"{waited}: {said}")
+        check("no primary database server" in said and 1.9 < waited < 5 * labs.stretch(),
+              f"{waited}: {said}")
     with restarted(g, HA_WAIT_MS=2000, PGPOOL_NUM_INIT_CHILDREN=2, PGPOOL_QUEUE_MS=200):
         lab.hactl("pause", check=True)
         old.power_off()
@@ -401,7 +402,7 @@ def a_login_at_a_frozen_primary_ends_also_where_no_majority_is_left(_run, lab):
         for node in frozen:
             freeze(node)
         said = visit(g, PORT, sslmode="require")
-        check("no primary now" in said, said)
+        check("no primary database server" in said, said)
     for node in frozen:
         freeze(node, signal.SIGCONT)
     ready(lab)

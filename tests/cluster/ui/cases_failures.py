@@ -19,7 +19,7 @@ def type_its_command(run, begins):
 def check_nothing_is_claimed(run):
     page = run.page
     run.wait_verdict("Not known")
-    page.wait_text("#notices", "may no longer be true")
+    page.wait_text("#notices", "may be outdated")
     check("Not known" in page.js("document.title"), "the tab's title is old")
     check(not page.text("#promises"), f"it still promises: {page.text('#promises')}")
     check(not page.texts("#topology button, #cluster-actions button"), "it still offers actions")
@@ -36,7 +36,7 @@ def a_silent_agent_is_never_shown_as_fine(run):
     near.kill_agent(signal.SIGSTOP)
     check_nothing_is_claimed(run)
     page.press("Enter")
-    page.wait_text("#question .fault", "Nothing was sent: the cluster has changed")
+    page.wait_text("#question .fault", "The request was not sent, because the cluster has changed")
     page.press("Escape")
     links = page.js("[...document.querySelectorAll('#notices a')].map((a) => a.href).sort()")
     check(links == sorted(f"https://{n.ip}:8008/ui" for n in (primary, far)), f"links: {links}")
@@ -48,10 +48,11 @@ def a_silent_agent_is_never_shown_as_fine(run):
 def lose_a_standby(run, standby):
     page = run.page
     standby.power_off()
-    page.wait_text("#notices", f"{standby.name} does not answer")
+    page.wait_text("#notices", f"{standby.name} is unreachable")
     run.wait_verdict("Not ready")
-    page.wait_text("#timeline", f"{standby.name} ({standby.ip}) does not answer")
-    page.wait_text("#promises", "Without the primary no majority would be left")
+    page.wait_text("#timeline", f"{standby.name} ({standby.ip}) is unreachable")
+    page.wait_text("#promises",
+                   "If the primary failed, the remaining members would not be a majority")
     figures = page.texts(f"{member(standby)} dd")
     check(figures[0] != "0 s ago" and figures[1:] == ["not known"], f"of a lost node: {figures}")
     check(not page.texts(f".linked {member(standby)}"), "a lost node is shown as streaming")
@@ -65,7 +66,7 @@ def lose_the_primary(run, primary):
     primary.power_off()
     run.wait_verdict("No primary")
     run.page.wait_text("#notices pre", "hactl switchover")
-    run.page.wait_text("#notices", f"writes wait: {primary.name}, the primary, does not answer")
+    run.page.wait_text("h1", f"writes wait: {primary.name}, the primary, does not respond")
     run.picture("no-primary", "#topology")
     members = json.loads(run.lab.hactl("status", "--json").stdout)["members"]
     named = next(m["address"] for m in members if m.get("failover_rank") == 1)
@@ -84,7 +85,7 @@ def lose_the_majority(run, primary, survivor):
 
     run.open(survivor)
     run.wait_verdict("No majority")
-    page.wait_text("#notices", "It may be cut off while the others go on")
+    page.wait_text("#notices", "This machine may be cut off while the others still work")
     check(not page.text("#promises"), "it promises something without a majority")
     check_looks(run)
     type_its_command(run, f"hactl failover {survivor.ip} --force --dead")
