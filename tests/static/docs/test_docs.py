@@ -4,6 +4,7 @@
 - every path in backquotes or in a command that begins with a folder of ours exists;
 - every suite that `./test` is shown with is one;
 - every test that threat-model.md names is there;
+- every message that troubleshooting.md quotes is in the source (quoted.py);
 - tests run the commands of each recurring task in docs/guide (story.py);
 - every verb of ./demo, ./test and hactl that a document shows is in their own help;
 - every grep that a document shows finds something, every variable that it names is read by
@@ -28,6 +29,7 @@ import subprocess
 import pytest
 
 import entries
+import quoted
 import released_links
 import statements
 import story
@@ -220,6 +222,7 @@ CHECKS = {"links": check_links, "paths": check_paths,
           "output": story.check_output_is_compared,
           "entries": lambda: entries.check_entries(anchors(entries.PAGE)),
           "released links": lambda: released_links.check_released_links(anchors),
+          "quoted messages": quoted.check_quoted_messages,
           "rules": check_rules,
           "offered sql": lambda: superuser_sql.check_offered(documents()),
           "sessions": superuser_sql.check_sessions,
