@@ -39,896 +39,1225 @@ input or standard error is not a terminal, for example in a script, *hactl* does
 
 ; tools/dev/reference-pages --write makes this section and the next one.
 
-## Look at the cluster
+## Inspect the cluster
 
 *status*
-	Say whether applications can write, whether a failover would work, whether commits can be
-	lost, when a backup was last proven, and who is told. Then print the members and the
-	findings. If writes fail, the first lines say why, and what to type. Exit 1 without a
-	primary, else 5 if a failover would not work, else 6 if writes fail.
+	The `hactl status` command shows the health of the cluster. Its first lines tell you
+	whether applications can write, whether a failover would work, whether commits can be
+	lost, when a backup was last tested, and whether notifications are configured. A table of
+	the cluster's machines and a list of detected problems follow.
+
+	If applications cannot write, the first lines of `hactl status` give the cause and the
+	command that fixes it.
+
+	The `hactl status` command exits with code 1 if there is no primary. If there is a
+	primary, the exit code is 5 when a failover would not work, and otherwise 6 when writes
+	fail (for example, because no connection proxy is running).
 
 	*-w*, *--watch* [SECONDS]
-		repeat, by default every second
+		Refresh the output at this interval (default: every second).
 
 	*-W*, *--watch-slowly*
-		repeat every 2 seconds
+		Refresh the output every 2 seconds.
 
 	*-v*, *--verbose*
-		also show the agents' own terms: lease, Raft, declaration, reign, level and rule numbers
+		Also show internal details for debugging, such as the state of the Raft consensus, the
+		protocol version and rule numbers.
 
 	Example: hactl status *--watch*
 
 *doctor*
-	Examine the primary, the readiness for a failover, members, standbys, disks, settings,
-	schedules, gateways, certificates, versions and clocks, and judge each finding. If it can
-	log in as query does, also the primary's connections, transactions, slots and archive. It
-	prints no secret. Exit 1 if a finding is a problem, not for a warning.
+	The `hactl doctor` command runs health checks on the cluster, and marks each result as OK,
+	a note, a warning or a problem. It checks the primary, the readiness for a failover, the
+	other machines, replication, disks, settings, scheduled actions, connection proxies,
+	certificates, versions and clocks.
+
+	If `hactl doctor` can log in to PostgreSQL, it also checks the primary's connections, open
+	transactions, replication slots and WAL archive. It uses the same user and password as
+	\`hactl query`.
+
+	The `hactl doctor` command exits with code 1 if it finds a problem. Warnings do not change
+	the exit code. The output contains no passwords or other secrets.
 
 	*--password*
-		ask for the role's password
+		Prompt for the role's password.
 
 	*-U*, *--user* ROLE
-		the role (default: POSTGRES\_USER, else postgres); query also takes *--username*
+		The PostgreSQL role to log in as (default: POSTGRES\_USER, or postgres if that is not
+		set). The `query` command also accepts *--username*.
 
 	*-d*, *--database* NAME
-		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query and
-		backups also take *--dbname*
+		The database to use (default: POSTGRES\_DB, then POSTGRES\_USER, then postgres). The
+		\`query` and `backups` commands also accept *--dbname*.
 
 	Example: hactl doctor
 
 *mute* [CODE TIME|off]
-	Send no notification for findings with that code for a time, such as 30min, 4h or 7d. The
-	status still shows them, and keeps its exit status. Without arguments, list the findings
-	with their codes.
+	The `hactl mute CODE TIME` command stops notifications about one kind of problem for a
+	limited time, such as `30min`, `4h` or `7d`. For example, `hactl mute member\_lost 4h`
+	stops notifications about unreachable machines for four hours. To turn them on again
+	earlier, run `hactl mute member\_lost off`.
+
+	To list the current problems with the codes that you can mute, run `hactl mute` without
+	arguments. Muting affects only notifications: `hactl status` still shows a muted problem,
+	and its exit code does not change.
 
 	Example: hactl mute member\_lost 4h
 
 *notify* test
-	Have one member send a test message to each receiver of HA\_NOTIFY. Exit 1 if one is not
-	delivered, or if there is no receiver.
+	The `hactl notify test` command sends a test message from one of the cluster's machines to
+	every notification channel that is configured in `HA\_NOTIFY`. It exits with code 1 if a
+	message cannot be delivered, or if no channel is configured.
 
 	Example: hactl notify test
 
 *leader*
-	Print the address of the primary: the member that has a live lease and accepts writes. If
-	there is none, exit 1 with the reason on standard error.
+	The `hactl leader` command prints the IP address of the primary, which is the server that
+	is currently allowed to accept writes. If there is no primary, the command prints the
+	reason on standard error and exits with code 1.
 
 	Example: hactl leader
 
 *members* [add|remove|replace|move ...]
-	List the members of the cluster, and whether they answer.
+	The `hactl members` command lists the members (the machines that belong to the cluster),
+	and shows whether each one responds.
 
-	members add ADDRESS [voter|reader|witness], members remove NODE, members replace NODE
-	ADDRESS: Declare other members; no server restarts. add also turns a reader into a voter,
-	or the reverse. From then on the agents' environments change neither the members nor the
-	primary. A new member counts once it has caught up, and only then does an old one leave.
-	With *--wait*, show the progress until that is done.
+	To add a machine to the cluster, run `hactl members add ADDRESS [voter|reader|witness]`. A
+	\`voter` (the default) has a copy of the database and votes on which server is the primary.
+	A `reader` has a copy but no vote, and a `witness` has a vote but no copy. The same
+	command turns an existing reader into a voter, or a voter into a reader.
 
-	members cancel: Call off what is left of a change.
+	To remove a machine from the cluster, run `hactl members remove NODE`. To replace it with
+	a new machine, run `hactl members replace NODE ADDRESS`. The old machine leaves only after
+	the new one has caught up with the cluster.
 
-	members move NODE=ADDRESS...: Record the addresses that the machines have now. Name every
-	member, also one that keeps its address; *--dead* names those that do not answer. All
-	agents and servers restart. After an interruption, repeat the command.
+	Adding, removing or replacing a machine does not restart any PostgreSQL server. To see the
+	progress and wait until the change is complete, add `*--wait*`. To cancel the part of a
+	change that has not happened yet, run `hactl members cancel`.
+
+	After you have added, removed or replaced a machine with `hactl members`, environment
+	variables such as `PRIMARY\_IP` and `REPLICAS\_IP` no longer change which machines belong
+	to the cluster or which of them is the primary.
+
+	If the IP addresses of your machines have changed, record the new addresses with `hactl
+	members move NODE=ADDRESS...`. List every machine of the cluster, including those whose
+	address is unchanged, and use `*--dead*` to specify machines that do not respond. This
+	command restarts Hawser and PostgreSQL on all machines. If it is interrupted, run it
+	again.
 
 	*-v*, *--verbose*
-		also show the agents' own terms: lease, Raft, declaration, reign, level and rule numbers
+		Also show internal details for debugging, such as the state of the Raft consensus, the
+		protocol version and rule numbers.
 
 	*--dead* NODE[,NODE]
-		the members that are permanently lost
+		The machines that are permanently lost.
 
 	*--wait*
-		wait until it has taken effect: the declared primary accepts writes, all agents that
-		answer know of a pause, or the new data stream (for as long as that takes, unless
-		*--timeout* is given); a restart and a switchover always wait
+		Wait until the change has taken effect, for example until the new primary accepts writes,
+		or until all reachable machines have applied a pause. When a standby is rebuilt, wait
+		until it is replicating, with no limit unless you set *--timeout*. The `restart` and
+		\`switchover` commands always wait.
 
 	Example: hactl members add 10.0.0.14
 
 *topology* [CLUSTER]
-	Show which server each standby streams from. Without a primary as status.
+	The `hactl topology` command shows which server each standby replicates from. If the
+	cluster has no primary, it shows the same output as `hactl status`.
 
 	*-w*, *--watch* [SECONDS]
-		repeat, by default every second
+		Refresh the output at this interval (default: every second).
 
 	*-W*, *--watch-slowly*
-		repeat every 2 seconds
+		Refresh the output every 2 seconds.
 
 	Example: hactl topology
 
 *explain* [NODE|RULE]
-	Show what each agent, or that of NODE, is doing and why, and what an operator has to do,
-	if anything.
+	The `hactl explain` command shows what the Hawser agent (the process that manages
+	PostgreSQL) on each machine is doing and why, and whether you need to do anything. To see
+	the details for one machine, add its name, as in `hactl explain n2`.
 
-	With the number of a rule, as the status and the log show it: print what the rule says and
-	what to do. No agent needs to answer for that.
+	Some status and log messages include a rule number, which identifies the decision that
+	Hawser made. To see what that number means and what you should do, run `hactl explain
+	NUMBER`. This works even when the cluster is down.
 
 	Example: hactl explain n2
 
 *guarantee*
-	Show what is guaranteed about acknowledged writes now: which members have them, how many
-	of those a failover needs, or how much it may lose. A second line says whether reads on
-	standbys are fresh.
+	The `hactl guarantee` command shows how well committed transactions are protected at this
+	moment. It reports which servers store each commit and how many of them a failover needs,
+	or how much data a failover could lose. A second line shows whether queries on standbys
+	are guaranteed to see the latest commits.
 
 	Example: hactl guarantee
 
 *history* [CLUSTER]
-	List the primaries so far: since when, and why. With *--format*, the changes of timeline
-	as patronictl lists them.
+	The `hactl history` command lists every server that has been the primary, with the time
+	when it took over and the reason. With `*--format*`, it instead lists PostgreSQL's
+	timeline changes in the same format as Patroni's `patronictl history`.
 
 	*-f*, *--format* pretty|tsv|json|yaml
-		how to print patronictl's table
+		The output format of the table, as in patronictl.
 
 	Example: hactl history
 
 *events*
-	List what has happened: failovers, switchovers, lost members, changes of role and so on,
-	each once. Exit 1 if an agent does not answer.
+	The `hactl events` command lists what has happened in the cluster, such as failovers,
+	switchovers, unreachable machines and role changes. An event that several machines have
+	seen is listed once. The command exits with code 1 if one of the machines does not
+	respond.
 
 	*-v*, *--verbose*
-		also show the agents' own terms: lease, Raft, declaration, reign, level and rule numbers
+		Also show internal details for debugging, such as the state of the Raft consensus, the
+		protocol version and rule numbers.
 
 	*--node* NODE
-		ask the agent of this member only
+		Send the request only to this machine.
 
 	*--tail* N
-		only the last N
+		Show only the last N entries.
 
 	*--weakened* TEXT
-		record an event policy\_weakened instead, as a deployment does
+		Instead of listing events, record a policy\_weakened event with this text. The deployment
+		script uses this option when a change reduces the cluster's protection.
 
 	Example: hactl events *--tail* 20
 
 *log*
-	Print the last 500 lines of each agent in one order; with *--json*, one object a line. It
-	needs the observer's secret. Exit 1 if an agent does not answer.
+	The `hactl log` command prints the last 500 lines of Hawser's log from every machine,
+	merged in time order. With `*--json*`, it prints one JSON object per line. The command
+	exits with code 1 if one of the machines does not respond.
+
+	To read the logs, `hactl log` needs the cluster's read-only secret
+	(`HA\_OBSERVER\_SECRET\_FILE`). Inside a database container, it finds that secret
+	automatically.
 
 	*-f*, *--follow*
-		keep printing new lines
+		Keep printing new log lines as they arrive.
 
 	*--node* NODE
-		ask the agent of this member only
+		Send the request only to this machine.
 
 	*--tail* N
-		only the last N
+		Show only the last N entries.
 
 	*--postgres*
-		with the last 500 lines of each PostgreSQL; they quote statements and data, so this needs
-		the operator's secret
+		Also show the last 500 lines of each PostgreSQL log. These logs can contain SQL statements
+		and data, so this option needs the operator secret (HA\_OPERATOR\_SECRET\_FILE).
 
 	Example: hactl log *-f* *--node* n2
 
 *audit* [NODE]
-	List who asked for what, and every forced act, fence and reinit, of all agents or of that
-	of NODE. Exit 1 if an agent's records are missing.
+	The `hactl audit` command prints the audit log, which records who requested which change.
+	The log also records every forced action, every time that Hawser fenced a server (blocked
+	its writes), and every rebuild of a standby. To see the records of one machine only, add
+	its name. The command exits with code 1 if it cannot get the records of a machine.
 
 	Example: hactl audit n2 *--json*
 
 *report*
-	Collect what a bug report needs: status, versions, the doctor's findings, gateways,
-	history and the agents' last 300 log lines. Settings, the audit and PostgreSQL's log are
-	left out. The secrets that hactl can read, and whatever has the shape of a password, are
-	masked. Names and addresses stay. Exit 3 if no agent answers.
+	The `hactl report` command prints the information that a bug report needs: the status, the
+	versions, the results of `hactl doctor`, the state of the connection proxies, the list of
+	previous primaries, and the last 300 lines of Hawser's logs. It exits with code 3 if no
+	machine responds.
 
-	Example: hactl report
+	Before you publish the output of `hactl report`, read it, because it contains host names
+	and IP addresses. The report masks the secrets that hactl can read and any text that looks
+	like a password. It does not include your settings, the audit log or PostgreSQL's log.
 
-## Move the primary
+	Example: hactl report > report.txt
+
+## Change the primary
 
 *switchover* [CLUSTER] [TO]
-	Move the primary to TO, or to the agents' successor, whatever was declared before, and
-	wait until it accepts writes. A primary that hands over loses no commit. If the primary is
-	lost or hactl cannot reach it, this command agrees to a failover, which can lose the
-	newest commits unless HA\_SYNC protects them; hactl plan shows what is at risk. With
-	*--at*, schedule a switchover, which never becomes a failover. A member with damaged data
-	takes over only with *--force*.
+	The `hactl switchover` command makes a standby the new primary, and waits until it accepts
+	writes. For example, `hactl switchover n2` moves the primary to the machine `n2`, even if
+	your deployment specifies another primary. If you do not specify a machine, Hawser chooses
+	the most suitable standby. When the old primary is running and reachable, a switchover
+	loses no commits.
+
+	If the primary is down, or hactl cannot reach it, `hactl switchover` performs a failover
+	instead. A failover can lose the most recent commits, unless synchronous replication
+	(`HA\_SYNC`) protects them. To see what you could lose before you decide, run `hactl plan
+	NODE`.
+
+	To schedule a switchover for later, add `*--at*`, as in `hactl switchover n2 *--at*
+	03:00Z`. A scheduled switchover never turns into a failover, even if the primary is down
+	at that time.
+
+	If Hawser has found corrupted data on a standby, `hactl switchover` refuses to make that
+	standby the primary, unless you specify it by name and add `*--force*`.
 
 	*--candidate* NODE
-		the member that takes over
+		The machine that should become the primary.
 
 	*--leader* NODE
-		only if this member is the primary; also *--primary* and *--master*
+		Continue only if this machine is the current primary. The options *--primary* and
+		*--master* mean the same.
 
 	*--at* TIME
-		the agents do it once, at that time: 2027-01-31T03:00+01:00, 03:00Z, +10min (s, min, h, d)
-		or now; a time without a zone is local; also *--scheduled*
+		Schedule the action to run once at this time, such as 2027-01-31T03:00+01:00, 03:00Z,
+		+10min (the units are s, min, h and d) or now. A time without a time zone is local time.
+		The option *--scheduled* means the same.
 
 	*--wait*
-		wait until it has taken effect: the declared primary accepts writes, all agents that
-		answer know of a pause, or the new data stream (for as long as that takes, unless
-		*--timeout* is given); a restart and a switchover always wait
+		Wait until the change has taken effect, for example until the new primary accepts writes,
+		or until all reachable machines have applied a pause. When a standby is rebuilt, wait
+		until it is replicating, with no limit unless you set *--timeout*. The `restart` and
+		\`switchover` commands always wait.
 
-	Example: hactl switchover n2 *--at* 03:00Z
+	Example: hactl switchover n2
 
 *plan* PRIMARY
-	Show what a switchover to PRIMARY would do, step by step, how long writes would be
-	interrupted and what is at risk. With pause or resume instead, show what that would do.
-	Changes nothing. Exit 1 if the change would wait, with the reason.
+	The `hactl plan NODE` command shows what would happen if you made that machine the
+	primary, without changing anything. It lists the steps, how long writes would be
+	interrupted, and what data could be lost. If the change could not start right now, the
+	command prints the reason and exits with code 1.
+
+	To preview the effect of disabling or enabling failover, run `hactl plan pause` or `hactl
+	plan resume`.
 
 	Example: hactl plan n2
 
 *declare* PRIMARY
-	Declare another primary (an address, or a member's name). Repeating the last declaration
-	changes nothing once it has taken effect, so every deployment may run this command. If it
-	never has and no primary serves, the repetition lets that member take over, even with a
-	loss. With *--wait*, wait until the primary accepts writes.
+	The `hactl declare` command tells the cluster which machine should be the primary. Specify
+	the machine by its IP address or its name. To wait until that machine accepts writes, add
+	\`*--wait*`.
+
+	The `hactl declare` command is meant for deployment scripts. Once the requested machine
+	has become the primary, repeating the same command changes nothing, so every deployment
+	can run it.
+
+	Repeating `hactl declare` can lose data in one situation: the requested machine has not
+	become the primary yet, and the cluster has no working primary. Hawser then treats the
+	repeated command as your permission to promote that machine, even if it lacks the most
+	recent commits.
 
 	*--wait*
-		wait until it has taken effect: the declared primary accepts writes, all agents that
-		answer know of a pause, or the new data stream (for as long as that takes, unless
-		*--timeout* is given); a restart and a switchover always wait
+		Wait until the change has taken effect, for example until the new primary accepts writes,
+		or until all reachable machines have applied a pause. When a standby is rebuilt, wait
+		until it is replicating, with no limit unless you set *--timeout*. The `restart` and
+		\`switchover` commands always wait.
 
 	*--number* N
-		the deploy counter (HA\_DECLARATION); a lower number than the recorded one has no effect,
-		but with *--force* it becomes the recorded one, which is the way back from a number that
-		is too high
+		A counter that increases with each deployment (HA\_DECLARATION). Hawser ignores a request
+		whose number is lower than the recorded one. If the recorded number is too high by
+		mistake, add *--force* to replace it with this one.
 
 	Example: hactl declare 10.0.0.12 *--wait*
 
 *pause* [CLUSTER]
-	Suspend failover and switchover until resume. The current primary continues.
+	The `hactl pause` command disables failover and switchover until you run `hactl resume`.
+	The current primary continues to accept writes, but no standby takes over if it fails.
 
 	*--wait*
-		wait until it has taken effect: the declared primary accepts writes, all agents that
-		answer know of a pause, or the new data stream (for as long as that takes, unless
-		*--timeout* is given); a restart and a switchover always wait
+		Wait until the change has taken effect, for example until the new primary accepts writes,
+		or until all reachable machines have applied a pause. When a standby is rebuilt, wait
+		until it is replicating, with no limit unless you set *--timeout*. The `restart` and
+		\`switchover` commands always wait.
 
 	Example: hactl pause
 
 *resume* [CLUSTER]
-	End a pause: failover and switchover are possible again.
+	The `hactl resume` command enables failover and switchover again after `hactl pause`.
 
 	*--wait*
-		wait until it has taken effect: the declared primary accepts writes, all agents that
-		answer know of a pause, or the new data stream (for as long as that takes, unless
-		*--timeout* is given); a restart and a switchover always wait
+		Wait until the change has taken effect, for example until the new primary accepts writes,
+		or until all reachable machines have applied a pause. When a standby is rebuilt, wait
+		until it is replicating, with no limit unless you set *--timeout*. The `restart` and
+		\`switchover` commands always wait.
 
 	Example: hactl resume
 
 *demote-cluster* [CLUSTER]
-	Stop all writes to this cluster, make it follow the other site, and print the
-	promote-cluster command that loses nothing there. With *--force*, give up the writes that
-	the other site's primary lacks.
+	If you run two clusters at different sites, the `hactl demote-cluster` command turns the
+	active cluster into a standby cluster. The cluster stops accepting writes and replicates
+	from the other site. The command then prints the `hactl promote-cluster` command to run at
+	the other site, so that it takes over without data loss.
+
+	If the other site already has a primary, `hactl demote-cluster` needs `*--force*`. This
+	cluster then discards the commits that the other site's primary does not have.
 
 	Example: hactl demote-cluster
 
 *promote-cluster* [CLUSTER]
-	Make a standby cluster take writes. With *--after*, wait for the last record of the
-	demoted site. Without it, show what is lost and exit with 4; with *--force*, do it.
-	Nothing but you keeps the other site from taking writes.
+	The `hactl promote-cluster` command makes a standby cluster (a cluster that replicates
+	from another site) accept writes. Before you run it, make sure that the other site accepts
+	no more writes, because Hawser cannot enforce that across sites.
+
+	For a planned move between sites, first run `hactl demote-cluster` at the old site. It
+	prints a `hactl promote-cluster` command with the option `*--after*`, which makes the new
+	site wait until it has the old site's last change.
+
+	Without `*--after*`, the `hactl promote-cluster` command only shows what data would be
+	lost, and exits with code 4. To accept that loss and promote the cluster, run it again
+	with `*--force*`.
 
 	*--candidate* NODE
-		the member that takes over
+		The machine that should become the primary.
 
 	*--after* TIMELINE:LSN
-		the other site's last record, as its demote-cluster has printed it; it must have been
-		replayed here
+		The position of the other site's last change, as printed there by `hactl demote-cluster`.
+		This cluster must have applied that change before it is promoted.
 
 	Example: hactl promote-cluster *--after* 2:0/3000148
 
 *import* sql|check|status|cutover
-	Take over from the servers that STANDBY\_OF names. Run it on a database member. It changes
-	nothing at the source.
+	The `hactl import` commands migrate a running PostgreSQL installation (the source) into
+	this cluster. Set `STANDBY\_OF` to the IP addresses of the source's servers, and run the
+	commands on one of this cluster's database machines. They change nothing on the source.
 
-	import sql: Print the statements and the lines of pg\_hba.conf that let this cluster in.
+	The `hactl import sql` command prints the SQL statements and the `pg\_hba.conf` lines that
+	allow this cluster to replicate from your existing PostgreSQL server. Apply them on that
+	server yourself.
 
-	import check: List all that must change, and what is not copied; with *--user* as another
-	role than the replication role. Exit 1 if the source cannot be imported as it is.
+	The `hactl import check` command checks whether your existing PostgreSQL server can be
+	imported. It lists everything that you must change first, and everything that will not be
+	copied. It logs in as the replication role, unless you choose another role with
+	\`*--user*`. The command exits with code 1 if the server cannot be imported as it is.
 
-	import status: Show the source's servers and the lag. Exit 1 unless this cluster streams.
+	The `hactl import status` command shows the state of the servers that you are migrating
+	from, and how far this cluster is behind them. It exits with code 1 if this cluster is not
+	replicating from them.
 
-	import cutover: Make this cluster take writes, if the source's primary was restarted as a
-	standby and all its WAL is here; else exit with 4. With *--wait*, check everything first
-	and then wait for that restart, by default for ten minutes.
+	The `hactl import cutover` command completes a migration by making this cluster accept
+	writes. You must first restart the old primary as a standby, so that it accepts no more
+	writes, and this cluster must have received all of its changes. Otherwise the command
+	refuses and exits with code 4.
+
+	To keep the downtime of a migration short, run `hactl import cutover *--wait*` before you
+	restart the old primary as a standby. The command runs all checks first, and then waits
+	for that restart (for ten minutes by default).
 
 	*-w*, *--watch* [SECONDS]
-		repeat, by default every second
+		Refresh the output at this interval (default: every second).
 
 	*--wait*
-		wait until it has taken effect: the declared primary accepts writes, all agents that
-		answer know of a pause, or the new data stream (for as long as that takes, unless
-		*--timeout* is given); a restart and a switchover always wait
+		Wait until the change has taken effect, for example until the new primary accepts writes,
+		or until all reachable machines have applied a pause. When a standby is rebuilt, wait
+		until it is replicating, with no limit unless you set *--timeout*. The `restart` and
+		\`switchover` commands always wait.
 
 	*--password*
-		ask for the role's password
+		Prompt for the role's password.
 
 	*-U*, *--user* ROLE
-		the role (default: POSTGRES\_USER, else postgres); query also takes *--username*
+		The PostgreSQL role to log in as (default: POSTGRES\_USER, or postgres if that is not
+		set). The `query` command also accepts *--username*.
 
 	Example: hactl import cutover *--wait*
 
-## After a loss
+## Recover from a failure
 
 *failover* [TO]
-	With *--candidate* NODE: a switchover to NODE, also without a primary, but refused without
-	a majority.
+	The `hactl failover *--candidate* NODE` command makes the standby NODE the primary. It
+	works like `hactl switchover`, even if the old primary is down, but it is refused unless
+	more than half of the cluster's voting machines are running.
 
-	With *--force* and *--dead*: as recover, but TO also becomes the declared primary, and
-	hactl waits until it accepts writes.
+	If half or more of the voting machines are permanently lost, run `hactl failover TO
+	*--force* *--dead* NODE[,NODE]`, where TO is a surviving machine and `*--dead*` lists the
+	lost ones. The command makes TO the primary, and waits until it accepts writes. Commits
+	that were stored only on the lost machines are lost. The conditions and risks of `hactl
+	recover` also apply.
 
 	*--candidate* NODE
-		the member that takes over
+		The machine that should become the primary.
 
 	*--leader* NODE
-		only if this member is the primary; also *--primary* and *--master*
+		Continue only if this machine is the current primary. The options *--primary* and
+		*--master* mean the same.
 
 	*--dead* NODE[,NODE]
-		the members that are permanently lost
+		The machines that are permanently lost.
 
 	*--wait*
-		wait until it has taken effect: the declared primary accepts writes, all agents that
-		answer know of a pause, or the new data stream (for as long as that takes, unless
-		*--timeout* is given); a restart and a switchover always wait
+		Wait until the change has taken effect, for example until the new primary accepts writes,
+		or until all reachable machines have applied a pause. When a standby is rebuilt, wait
+		until it is replicating, with no limit unless you set *--timeout*. The `restart` and
+		\`switchover` commands always wait.
 
 	Example: hactl failover n2 *--force* *--dead* n1
 
 *recover* [NODE]
-	When the majority is permanently lost: one member continues without all others. *--dead*
-	names the lost members; the history records them. A surviving primary stays as it is.
-	Members that return are admitted as new members and get a new base backup. The command is
-	your consent to go on with one copy: HA\_SYNC=quorum and strict are suspended until a
-	standby has caught up.
+	The `hactl recover` command lets one machine continue alone when the cluster has
+	permanently lost its majority, for example two of its three machines. List the lost
+	machines with `*--dead*`, and Hawser records them in the cluster's history. If the
+	surviving machine is the primary, it remains the primary.
 
-	It is refused while a majority is available, and if a member that was named dead was
-	active in the last five seconds. If such a member is alive but isolated, it may
-	acknowledge writes until it reaches the others; those writes are lost.
+	By running `hactl recover`, you agree to continue with only one copy of your data. If
+	synchronous replication is required (`HA\_SYNC=quorum` or `strict`), Hawser suspends it
+	until a standby has caught up. A machine that returns later joins as a new member, and its
+	data is replaced with a new copy.
+
+	The `hactl recover` command is refused while a majority of the voting machines is still
+	available, and if a machine that you listed in `*--dead*` was active in the last five
+	seconds.
+
+	Before you run `hactl recover`, make sure that the lost machines are really turned off. A
+	machine that is still running but disconnected from the network might keep confirming
+	writes until it reconnects, and those writes are then lost.
 
 	*--dead* NODE[,NODE]
-		the members that are permanently lost
+		The machines that are permanently lost.
 
 	Example: hactl recover n1 *--dead* n2
 
 *accept* NODE
-	When the primary is lost, and with it WAL that no other member has: show what is lost by
-	continuing from the data of NODE, and exit with 4. With *--force*, declare NODE and wait
-	until writes continue. Newer data that return are rewound. It needs a majority, and is
-	refused while the primary serves.
+	Use the `hactl accept NODE` command when the primary is permanently lost, and no other
+	machine has its most recent commits. The command shows what you would lose by continuing
+	with the data on NODE, and exits with code 4 without changing anything.
+
+	To accept the loss of the most recent commits, run `hactl accept NODE *--force*`. The
+	command makes NODE the primary, and waits until it accepts writes. If a machine with newer
+	data returns later, Hawser rewinds that machine's data to match the new primary.
+
+	The `hactl accept` command works only if a majority of the voting machines is running. It
+	is refused while the current primary is working.
 
 	Example: hactl accept n3
 
 *diverged* [list|show|discard|open|close] [CASE]
-	List the commits that members had beyond a fork, and kept when their data were rewound or
-	replaced. show lists the transactions of a case and the relations that they changed. open
-	starts its data read-only on that member, for psql or pg\_dump, and close stops them.
-	discard removes the case.
+	After a failover, the old primary can have commits that the new primary never received.
+	Hawser saves these commits before it turns the old primary into a standby. The `hactl
+	diverged` command lists each saved set of commits with an ID, which the other `hactl
+	diverged` commands take as their CASE argument.
+
+	The `hactl diverged show CASE` command lists the transactions that a failover left behind
+	on the old primary, and the tables and indexes that they changed. CASE is an ID from the
+	output of `hactl diverged`.
+
+	To recover rows that a failover left behind, run `hactl diverged open CASE`. It starts a
+	temporary read-only server with the saved data, on the machine that saved it, so that you
+	can use `psql` or `pg\_dump`. To stop that server, run `hactl diverged close CASE`.
+
+	When you no longer need the commits that Hawser saved after a failover, delete them
+	permanently with `hactl diverged discard CASE`.
 
 	Example: hactl diverged show 5d1c09ae
 
 *expel* NODE
-	Shut out a member that is in other hands: nobody hears its address or streams to it, and
-	it is removed. The other members must be a majority. It still knows the secrets: rotate
+	The `hactl expel NODE` command removes a stolen or compromised machine from the cluster.
+	The other machines ignore its IP address and stop replicating data to it. The command
+	works only if the remaining machines are a majority of the voting members. Afterwards,
+	change all of the cluster's passwords and secrets, because the expelled machine still has
 	them.
 
 	Example: hactl expel n3
 
 *readmit* ADDRESS
-	End an expulsion. If the address is declared, its agent joins again.
+	The `hactl readmit ADDRESS` command unblocks an IP address that you blocked with `hactl
+	expel`. If the address is in the cluster's list of members, the machine at that address
+	joins the cluster again.
 
 	Example: hactl readmit 10.0.0.13
 
 ## Configure
 
 *settings* [list|set|unset|edit|show|apply|import|adopt|history|revert ...]
-	settings [list [NAME...]]: List the settings that the servers run with, where each comes
-	from, and what waits for a restart. Members that differ get separate rows. Exit 1 if a
-	member's settings are missing or not in force.
+	The `hactl settings` command (or `hactl settings list [NAME...]`) lists the settings that
+	the PostgreSQL servers are using, where each value comes from, and which changes are
+	waiting for a restart. If the machines have different values, each value gets its own row.
+	The command exits with code 1 if it cannot get a machine's settings, or if a machine has
+	not applied them.
 
-	settings set NAME=VALUE..., settings unset NAME...: Change the declared settings of
-	PostgreSQL, all of them or none: for all members, or as *--on* or *--role* say. A database
-	member checks the change first. Names that begin with HA\_ are settings of the agent
-	itself.
+	To change PostgreSQL settings on all machines, run `hactl settings set NAME=VALUE...`. To
+	remove settings that you have set, run `hactl settings unset NAME...`. Hawser checks the
+	change on a database machine first, and then applies either all of it or none of it. Names
+	that start with `HA\_`, such as `HA\_SYNC`, are Hawser's own settings.
 
-	settings show [VERSION], settings edit, settings apply FILE: Print everything that is
-	declared; change it in an editor; or take it from a file (- is standard input). The
-	differences are checked and shown, and made after a question, or at once with *--force*. A
-	text that was not accepted is kept.
+	To change a setting on only one machine, add `*--on* NODE` to `hactl settings set` or
+	\`hactl settings unset`. To change it only on the primary or only on the standbys, add
+	\`*--role* primary` or `*--role* standby`.
 
-	settings import FILE: Declare what fits of a postgresql.conf, a patroni.yml, or the output
-	of patronictl show-config. Its access rules replace the declared ones. List what is taken,
-	what is left out and why, and which values slow this cluster down.
+	The `hactl settings show` command prints the whole configuration that is stored in the
+	cluster, as text. To print an earlier version, add its number. To change this text in an
+	editor, run `hactl settings edit`. To load it from a file, run `hactl settings apply FILE`
+	(use `-` for standard input).
 
-	settings history, settings revert VERSION: List who changed what, and when; make a new
-	version with the entries of an earlier one.
+	The `hactl settings edit` and `hactl settings apply` commands check your changes, show the
+	differences, and ask for confirmation. To skip the question, add `*--force*`. If a change
+	that you made in the editor is rejected, hactl keeps your text in a file so that you can
+	correct it.
 
-	settings adopt [NAME...]: Declare what ALTER SYSTEM has set, and remove it from the nodes.
-	With *--on*, only that member's values, and only for that member.
+	The `hactl settings import FILE` command copies the compatible settings from a
+	\`postgresql.conf`, a `patroni.yml`, or the output of `patronictl show-config`. Access
+	rules in the file replace the rules that are stored in the cluster. The command lists what
+	it imports, what it skips and why, and which values would slow this cluster down.
+
+	The `hactl settings history` command lists every version of the cluster's settings, with
+	who changed what and when. To return to an earlier version, run `hactl settings revert
+	VERSION`, which saves those settings as a new version.
+
+	PostgreSQL's `ALTER SYSTEM` changes a setting on only one server. The `hactl settings
+	adopt [NAME...]` command moves such settings into the cluster's shared configuration, and
+	removes them from the individual servers. With `*--on* NODE`, it takes only that machine's
+	values, and stores them for that machine only.
 
 	*--dry-run*
-		check the change and show it, but do not make it
+		Check and show the change, but do not apply it.
 
 	*--on* NODE
-		for this member only
+		Apply the setting only to this machine.
 
 	*--role* primary|standby
-		for the primary only, or for each standby
+		Apply the setting only to the primary, or only to the standbys.
 
 	Example: hactl settings set work\_mem=8MB
 
 *hba* [add|insert|remove|load ...]
-	List or change the declared lines of pg\_hba.conf: add LINE, insert N LINE, remove N, or
-	load FILE, which replaces all of them. PostgreSQL judges a change first, and a wrong line
-	is refused with its number. Exit 1 if a node has lines that are not in force.
+	The `hactl hba` command lists, with line numbers, the client authentication rules that you
+	have added to `pg\_hba.conf` for the whole cluster. It exits with code 1 if a machine has
+	not applied these rules.
+
+	To change the cluster's `pg\_hba.conf` rules, run `hactl hba add LINE`, `hactl hba insert
+	N LINE` or `hactl hba remove N`, where N is a line number. To replace all rules with those
+	in a file, run `hactl hba load FILE`. PostgreSQL checks each change first. If a line is
+	invalid, the change is refused, and the error gives the line's number.
 
 	*--dry-run*
-		check the change and show it, but do not make it
+		Check and show the change, but do not apply it.
 
 	Example: hactl hba add 'host all intern all reject'
 
 *ident* [add|insert|remove|load ...]
-	List or change the declared lines of pg\_ident.conf, as hba does for pg\_hba.conf.
+	The `hactl ident` command lists or changes the lines of `pg\_ident.conf`, which map
+	external user names to PostgreSQL roles, for the whole cluster. It has the same
+	subcommands as `hactl hba`: `add LINE`, `insert N LINE`, `remove N` and `load FILE`.
 
 	*--dry-run*
-		check the change and show it, but do not make it
+		Check and show the change, but do not apply it.
 
 	Example: hactl ident add 'staff lena@example.org lena'
 
 *roles* [set|unset ...]
-	List the declared roles with their state, or declare one with set NAME [OPTION...]. The
-	primary's agent creates it and keeps it so; unset NAME drops nothing. Options: login,
-	superuser, createdb, createrole, replication, bypassrls, inherit, each also with no before
-	it; connection\_limit=N, member\_of=ROLE, password\_file=NAME (a file in the agents'
-	HA\_ROLE\_SECRETS\_DIR), verifier\_file=PATH. Exit 1 if a role is not as declared.
+	The `hactl roles` command lists the PostgreSQL roles that Hawser manages, and shows
+	whether each role matches its configuration. It exits with code 1 if a role does not
+	match.
+
+	To let Hawser manage a PostgreSQL role, run `hactl roles set NAME [OPTION...]`. Hawser
+	creates the role on the primary, and keeps its attributes as you specified them. The
+	\`hactl roles unset NAME` command stops managing the role, but does not drop it.
+
+	The `hactl roles set` command accepts PostgreSQL's role attributes `login`, `superuser`,
+	\`createdb`, `createrole`, `replication`, `bypassrls` and `inherit`, and their opposites,
+	such as `nologin`. It also accepts `connection\_limit=N` and `member\_of=ROLE`.
+
+	To give a role a password with `hactl roles set`, add `password\_file=NAME`, where NAME is
+	a file in the directory `HA\_ROLE\_SECRETS\_DIR` on the database machines. Alternatively,
+	add `verifier\_file=PATH`, where PATH is a file that contains the password's SCRAM-SHA-256
+	hash.
 
 	*--dry-run*
-		check the change and show it, but do not make it
+		Check and show the change, but do not apply it.
 
 	Example: hactl roles set app login connection\_limit=50 member\_of=readers
 	password\_file=app
 
 *databases* [set|unset ...]
-	List or declare databases and their extensions, as roles does for roles. Options:
-	owner=ROLE, connection\_limit=N, encoding=NAME, locale=NAME, extension=NAME,
-	extension\_schema=NAME.
+	The `hactl databases` command lists the databases that Hawser manages, and shows whether
+	each one matches its configuration. To let Hawser create and manage a database and its
+	extensions, run `hactl databases set NAME [OPTION...]`. The `hactl databases unset NAME`
+	command stops managing the database, but does not drop it.
+
+	The `hactl databases set` command accepts the options `owner=ROLE`, `connection\_limit=N`,
+	\`encoding=NAME`, `locale=NAME`, `extension=NAME` and `extension\_schema=NAME`.
 
 	*--dry-run*
-		check the change and show it, but do not make it
+		Check and show the change, but do not apply it.
 
 	Example: hactl databases set shop owner=app locale=C.UTF-8 extension=citext
 
 *tags* [set|unset NODE ...]
-	List or change the tags of members: nofailover, priority, nosync, noloadbalance,
-	clonefrom, upstream (a standby to stream from), delay (such as 1h), and free ones. They
-	count at once. The forms are tags set NODE NAME=VALUE... and tags unset NODE NAME...
+	Tags are settings for a single machine that control how Hawser uses it as a standby. The
+	\`hactl tags` command lists the tags of all machines. To change them, run `hactl tags set
+	NODE NAME=VALUE...` or `hactl tags unset NODE NAME...`. Changes take effect immediately.
+
+	Three tags affect failover and commits. The tag `nofailover=true` prevents a standby from
+	becoming the primary, and a higher `priority` makes it the preferred next primary. With
+	\`nosync=true`, commits never wait for that standby.
+
+	Other tags affect replication and reads. With `noloadbalance=true`, a standby gets no read
+	queries, and with `clonefrom=true`, new standbys copy their data from it. The tag
+	\`upstream=NODE` makes it replicate from another standby, and `delay=1h` makes it apply
+	each commit one hour late. You can use any other tag name for your own notes.
 
 	*--dry-run*
-		check the change and show it, but do not make it
+		Check and show the change, but do not apply it.
 
 	Example: hactl tags set n3 delay=1h
 
 ## Maintain
 
 *restart* [CLUSTER] [NODE...]
-	Restart PostgreSQL in place: on these members, on those with a *--role*, or on all of
-	CLUSTER. Standbys come first, each streaming again before the next. No standby takes over
-	meanwhile. With *--at*, schedule the restarts.
+	The `hactl restart` command restarts PostgreSQL on the machines that you list, on those
+	selected by `*--role*`, or on all machines if you give the cluster's name. Standbys
+	restart first, one at a time, and each must be replicating again before the next one
+	restarts. Restarting the primary in this way does not cause a failover. To schedule the
+	restarts for later, add `*--at*`.
 
-	With *--pending*, restart each server whose settings wait for it: the standbys one at a
-	time, each streaming again before the next, then the primary. With HA\_FAILOVER=auto the
-	primary hands its role over to a standby that has the new settings, unless one of the five
-	hot-standby settings is lowered. It may be run again after an interruption. *--timeout*
+	After you change a setting that needs a restart, run `hactl restart *--pending*`. It
+	restarts only the servers that need it: first the standbys, one at a time, and then the
+	primary. If the command is interrupted, you can run it again. The `*--timeout*` option
 	applies to each step.
 
+	With automatic failover (`HA\_FAILOVER=auto`), `hactl restart *--pending*` moves the
+	primary to a standby that already has the new settings, instead of restarting the primary
+	in place. It does not do so if you have lowered `max\_connections`,
+	\`max\_worker\_processes`, `max\_wal\_senders`, `max\_prepared\_transactions` or
+	\`max\_locks\_per\_transaction`, because PostgreSQL requires the primary to lower these
+	first.
+
 	*--at* TIME
-		the agents do it once, at that time: 2027-01-31T03:00+01:00, 03:00Z, +10min (s, min, h, d)
-		or now; a time without a zone is local; also *--scheduled*
+		Schedule the action to run once at this time, such as 2027-01-31T03:00+01:00, 03:00Z,
+		+10min (the units are s, min, h and d) or now. A time without a time zone is local time.
+		The option *--scheduled* means the same.
 
 	*--wait*
-		wait until it has taken effect: the declared primary accepts writes, all agents that
-		answer know of a pause, or the new data stream (for as long as that takes, unless
-		*--timeout* is given); a restart and a switchover always wait
+		Wait until the change has taken effect, for example until the new primary accepts writes,
+		or until all reachable machines have applied a pause. When a standby is rebuilt, wait
+		until it is replicating, with no limit unless you set *--timeout*. The `restart` and
+		\`switchover` commands always wait.
 
 	*-r*, *--role* primary|replica|any
-		only members with this role; leader means primary, and standby means replica
+		Select only the servers with this role. You can also write `leader` for `primary`, and
+		\`standby` for `replica`.
 
 	*--pending*
-		only the servers whose settings wait for it
+		Restart only the servers that need a restart to apply changed settings.
 
 	*--in-place*
-		with *--pending*: the primary keeps its role, also with HA\_FAILOVER=auto
+		With *--pending*, restart the primary instead of moving its role to a standby, even with
+		HA\_FAILOVER=auto.
 
 	*--pg-version* VERSION
-		only the servers that are older, such as 15.14
+		Restart only the servers that run a PostgreSQL version older than this one, such as 15.14.
 
 	*--any*
-		only one of them, a standby if possible
+		Restart only one of the selected servers, preferably a standby.
 
 	Example: hactl restart n2
 
 *reload* [CLUSTER] [NODE...]
-	Make PostgreSQL reload its settings: on these members, on those with a *--role*, or on all
-	of CLUSTER.
+	The `hactl reload` command makes PostgreSQL read its configuration files again, without a
+	restart. It applies to the machines that you list, to those selected by `*--role*`, or to
+	all machines if you give the cluster's name.
 
 	*-r*, *--role* primary|replica|any
-		only members with this role; leader means primary, and standby means replica
+		Select only the servers with this role. You can also write `leader` for `primary`, and
+		\`standby` for `replica`.
 
 	Example: hactl reload n2
 
 *flush* [CLUSTER] [NODE...] restart|switchover
-	Remove scheduled restarts, or the scheduled switchover, also missed ones.
+	The `hactl flush restart` command cancels restarts that you scheduled with `*--at*`, and
+	\`hactl flush switchover` cancels a scheduled switchover. Both commands also remove
+	scheduled actions that missed their time.
 
 	*-r*, *--role* primary|replica|any
-		only members with this role; leader means primary, and standby means replica
+		Select only the servers with this role. You can also write `leader` for `primary`, and
+		\`standby` for `replica`.
 
 	Example: hactl flush switchover
 
 *reinit* [CLUSTER] NODE...
-	Replace the data of the standby NODE with a base backup of the primary, or of the source
-	that HA\_CLONE\_FROM names. The old data are kept until the new ones stream. Refused for
-	the primary, and while there is no primary. hactl status shows the progress.
+	The `hactl reinit NODE` command rebuilds a standby by replacing its data with a new copy.
+	The copy comes from the primary, or from the source that is set in `HA\_CLONE\_FROM`.
+	Hawser keeps the standby's old data until the rebuilt standby is replicating. To follow
+	the progress, run `hactl status`.
+
+	You cannot run `hactl reinit` on the primary, or while the cluster has no primary.
 
 	*--wait*
-		wait until it has taken effect: the declared primary accepts writes, all agents that
-		answer know of a pause, or the new data stream (for as long as that takes, unless
-		*--timeout* is given); a restart and a switchover always wait
+		Wait until the change has taken effect, for example until the new primary accepts writes,
+		or until all reachable machines have applied a pause. When a standby is rebuilt, wait
+		until it is replicating, with no limit unless you set *--timeout*. The `restart` and
+		\`switchover` commands always wait.
 
 	Example: hactl reinit n3 *--wait*
 
 *scrub* [start|cancel|remove-orphans] [NODE...]
-	Show when each member's data last passed a scrub, and how far a running one is. Exit 1 if
-	a member is damaged, or its scrub was given up.
+	A scrub is a background check that reads all of a server's data to find corruption. The
+	\`hactl scrub` command shows when each machine last passed this check, and the progress of
+	a check that is running. It exits with code 1 if a machine has corrupted data, or if its
+	check could not finish.
 
-	scrub start: Have these members, or all, read their data through, one at a time. With
-	*--wait*, show the progress and then the result.
+	The `hactl scrub start [NODE...]` command starts a check for corrupted data on the
+	machines that you list, or on all machines, one at a time. To see the progress and then
+	the result, add `*--wait*`.
 
-	scrub remove-orphans: The same, and remove the files that belong to no table.
+	The `hactl scrub remove-orphans [NODE...]` command checks the data for corruption like
+	\`hactl scrub start`, and also deletes leftover data files that belong to no table.
 
-	scrub cancel: End their scrubs, unless a healing needs them. HA\_SCRUB\_EVERY then begins
-	none for a day.
+	The `hactl scrub cancel [NODE...]` command stops the running checks for corrupted data,
+	except those that an automatic repair needs. The scheduled checks (`HA\_SCRUB\_EVERY`)
+	then do not start again for one day.
 
 	*--wait*
-		wait until it has taken effect: the declared primary accepts writes, all agents that
-		answer know of a pause, or the new data stream (for as long as that takes, unless
-		*--timeout* is given); a restart and a switchover always wait
+		Wait until the change has taken effect, for example until the new primary accepts writes,
+		or until all reachable machines have applied a pause. When a standby is rebuilt, wait
+		until it is replicating, with no limit unless you set *--timeout*. The `restart` and
+		\`switchover` commands always wait.
 
 	Example: hactl scrub start *--wait*
 
 *backup*
-	Make a backup into the repository of HA\_BACKUP now, and wait for its end. Without
-	*--full* it has only the files that have changed. Exit 1 if it fails.
+	The `hactl backup` command takes a backup now, stores it in the location that is set in
+	\`HA\_BACKUP`, and waits until it has finished. By default, it copies only the files that
+	have changed. To copy all files, add `*--full*`. The command exits with code 1 if the
+	backup fails.
 
 	*--full*
-		copy all files, not only those that have changed
+		Copy all files, not only those that have changed.
 
 	Example: hactl backup *--full*
 
 *backups* [verify|drill|init|cancel|open|dump|close|drop-wal]
-	List the backups. verify compares all checksums and looks for a hole in the WAL of all
-	timelines. drill restores the newest backup next to a member's data, checks it and removes
-	it; later drills stay on its *--node*. init starts again in a repository that was lost.
-	cancel ends the job that runs. drop-wal *--force* gives up the WAL that waits for a
-	failing repository.
+	The `hactl backups` command lists the cluster's backups. Its subcommands test the backups,
+	and let you read old data from them without changing the live database.
 
-	open restores the data of *--time* as a read-only server without a port, on the member
-	where it is typed or on *--node*; with *--dbname* only that database. Only *--timeout*
-	limits the wait. dump, typed on that member, writes a database or tables of it to standard
-	output, and exits with 1 if the dump is not whole. close removes the copy.
+	The `hactl backups verify` command checks the checksums of all backup files. It also
+	checks that no archived WAL (the log of changes that is needed to restore to a point in
+	time) is missing on any timeline.
+
+	The `hactl backups drill` command performs a test restore. It restores the newest backup
+	into a temporary directory on one machine, checks the result, and deletes it again. If you
+	choose the machine with `*--node*`, later test restores also use that machine.
+
+	The `hactl backups open *--time* TIME` command restores the data as it was at that time
+	into a temporary read-only server, which has no network port. The server runs on the
+	machine where you run the command, or on the one given with `*--node*`. To restore only
+	one database, add `*--dbname*`. The command waits as long as the restore takes, unless you
+	set `*--timeout*`.
+
+	After `hactl backups open` has restored a temporary copy of your data, run `hactl backups
+	dump` on the same machine to write a database, or some of its tables, to standard output.
+	For example: `hactl backups dump *--dbname* shop *--table* orders >orders.sql`. The
+	command exits with code 1 if the dump is incomplete. To delete the temporary copy, run
+	\`hactl backups close`.
+
+	The `hactl backups cancel` command stops the backup, verification or test restore that is
+	running. If the backup storage has been lost, run `hactl backups init` to start a new set
+	of backups there.
+
+	While the backup storage is failing, WAL files (the log of changes) that cannot be
+	archived accumulate on the database's disk. The `hactl backups drop-wal *--force*` command
+	discards them. You can then never restore to a time between the start of the failure and
+	the next backup.
 
 	*--node* NODE
-		ask the agent of this member only
+		Send the request only to this machine.
 
 	*--time* TIME
-		2027-01-31T14:29:59+01:00, '14:30 Europe/Madrid', 'yesterday 9:00', '10 minutes ago' or
-		latest; a time without a zone is local
+		The point in time to restore, such as 2027-01-31T14:29:59+01:00, '14:30 Europe/Madrid',
+		'yesterday 9:00', '10 minutes ago' or latest. A time without a time zone is local time.
 
 	*--idle* SECONDS
-		open: remove the copy after so long without a session (default 3600)
+		For `backups open`: delete the temporary copy after it has had no connections for this
+		long (default: 3600).
 
 	*--table* NAME
-		dump: only this table, as NAME or SCHEMA.NAME; may be repeated
+		For `backups dump`: dump only this table, given as NAME or SCHEMA.NAME. You can repeat
+		this option.
 
 	*--format* plain|custom
-		dump: SQL for psql (default), or an archive for pg\_restore
+		For `backups dump`: write SQL for psql (plain, the default), or an archive for pg\_restore
+		(custom).
 
 	*-d*, *--database* NAME
-		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query and
-		backups also take *--dbname*
+		The database to use (default: POSTGRES\_DB, then POSTGRES\_USER, then postgres). The
+		\`query` and `backups` commands also accept *--dbname*.
 
 	Example: hactl backups drill
 
 *app* restore|load|dump|psql|alter|remove NAME ...
-	restore, typed on a member, loads the database as it was at *--time* beside the live one,
-	and swaps their names. load NAME FILE does that with another server's pg\_dump; - is
-	standard input. The replaced database is kept until restore *--finish*. After a failure
-	the live database is whole, and the command can be repeated.
+	The `hactl app` commands work on the database of one application, while the other
+	databases keep running. NAME is the name of both the database and the role that owns it.
 
-	dump writes a custom dump to standard output. psql logs in as the role NAME, and gets what
-	follows --. remove ends that role's logins.
+	The `hactl app restore NAME *--time* TIME` command restores one database from the backups,
+	as it was at that time. Run it on a database machine. It loads the old data into a new
+	database, and then swaps that database with the live one by renaming both.
+
+	The `hactl app load NAME FILE` command replaces the contents of the database NAME with a
+	\`pg\_dump` file from another server. To read the dump from standard input, use `-` as the
+	file name. The dump is loaded into a new database first, which then takes the place of the
+	live one.
+
+	After `hactl app restore` or `hactl app load`, the replaced database is kept under another
+	name. To switch back to it, run `hactl app restore NAME *--undo*`. To drop it, run `hactl
+	app restore NAME *--finish*`. If a restore or a load fails, the live database stays
+	intact, and you can run the command again.
+
+	The `hactl app dump NAME` command writes a dump of the database to standard output, in the
+	custom format of `pg\_dump`. The `hactl app psql NAME` command opens `psql` as the role
+	NAME, and passes any arguments after `--` to `psql`.
+
+	The `hactl app alter NAME` command changes the locale of an application's database (with
+	\`*--locale*`), or creates extensions in it (with `*--extension*`).
+
+	The `hactl app remove NAME` command disconnects an application and prevents its role from
+	logging in again. The application's data is kept, unless you add `*--drop-data*`.
 
 	*--time* TIME
-		2027-01-31T14:29:59+01:00, '14:30 Europe/Madrid', 'yesterday 9:00', '10 minutes ago' or
-		latest; a time without a zone is local
+		The point in time to restore, such as 2027-01-31T14:29:59+01:00, '14:30 Europe/Madrid',
+		'yesterday 9:00', '10 minutes ago' or latest. A time without a time zone is local time.
 
 	*--dry-run*
-		check the change and show it, but do not make it
+		Check and show the change, but do not apply it.
 
 	*--undo*
-		put back the database that was replaced last
+		For `app restore`: switch back to the database that was replaced most recently.
 
 	*--finish*
-		drop the replaced databases
+		For `app restore`: drop the replaced databases that were kept.
 
 	*--locale* NAME
-		alter: a locale such as C, or a language such as de-DE
+		For `app alter`: the new locale of the database, such as C, or a language such as de-DE.
 
 	*--extension* NAME
-		alter: create this extension; may be repeated
+		For `app alter`: create this extension. You can repeat this option.
 
 	*--drop-data*
-		remove: also drop the database and the role
+		For `app remove`: also drop the database and its role.
 
 	Example: hactl app restore shop *--time* 14:29
 
 *upgrade* [MAJOR]
-	Upgrade PostgreSQL to a later major version, which all members must have installed. Writes
-	stop while pg\_upgrade runs on the primary; then the standbys are copied again, one at a
-	time. The agents go on if hactl ends, and the same command follows them again. It waits
-	for as long as that takes, unless *--timeout* is given. Without MAJOR: show where the last
-	upgrade stands. Exit 1 if it was undone.
+	The `hactl upgrade MAJOR` command upgrades PostgreSQL to a later major version, which must
+	be installed on all machines. Applications cannot write while `pg\_upgrade` runs on the
+	primary. Afterwards, the standbys copy the upgraded data, one at a time. To run all checks
+	first without changing anything, add `*--check*`.
 
-	*--check* runs all checks and changes nothing. *--mode* is link, clone or copy, as for
-	pg\_upgrade. *--hold* stops before the new server is started. *--undo* goes back, and is
-	refused once the new server may have been started. *--finish* removes the old data on all
-	members. With *--force*, a member that is away hinders nothing.
+	The `hactl upgrade MAJOR` command waits until the upgrade has finished, unless you set
+	\`*--timeout*`. If the command is interrupted, the upgrade continues, and you can run the
+	same command again to follow it. It exits with code 1 if the upgrade was rolled back. To
+	see the state of the last upgrade, run `hactl upgrade` without a version.
+
+	To stop an upgrade just before the new PostgreSQL version starts, add `*--hold*` to `hactl
+	upgrade MAJOR`. You can then still return to the old version with `hactl upgrade
+	*--undo*`. Once the new version might have started, Hawser refuses to undo the upgrade.
+
+	After a successful upgrade, run `hactl upgrade *--finish*` to delete the old version's
+	data on all machines. If a machine is down, `hactl upgrade` refuses to start or finish an
+	upgrade, unless you add `*--force*`.
 
 	*--check*
-		run all checks while the primary runs, and change nothing
+		Run all checks while the primary keeps running, and change nothing.
 
 	*--hold*
-		stop after pg\_upgrade, while the way back is still open
+		Stop after pg\_upgrade, while you can still return to the old version.
 
 	*--mode* link|clone|copy
-		how pg\_upgrade gets the files (default: link, without a standby copy)
+		How pg\_upgrade transfers the data files. The default is link, or copy if the cluster has
+		no standby.
 
 	*--one-copy*
-		commit without a standby until one is copied; full standbys remove their old data
+		Let applications write before a standby has copied the upgraded data. Those commits are
+		lost if the primary's disk fails in the meantime. A standby that lacks disk space also
+		deletes its old data first.
 
 	*--undo*
-		go back to the old version, unless the new one may have acknowledged a write
+		Return to the old version. This is refused if the new version might already have accepted
+		a write.
 
 	*--finish*
-		remove the old data on all members
+		Delete the old version's data on all machines.
 
 	Example: hactl upgrade 17 *--check*
 
 *reindex*
-	After a change of the C library or of ICU: in each database of the primary whose collation
-	versions differ from the record, build the affected indexes again, then record the new
-	versions. It logs in as query does, and prints each statement; with *--dry-run* it runs
-	none. A table takes no writes while one of its indexes is built. Exit 1 if a statement
-	fails: the old versions of that database stay recorded, and the other databases are done.
+	A new version of the C library or of ICU can change how text is sorted, which makes
+	existing indexes unreliable. The `hactl reindex` command rebuilds the affected indexes in
+	every database whose collation versions have changed, and then records the new versions.
+	Writes to a table are blocked while one of its indexes is rebuilt.
+
+	The `hactl reindex` command logs in to the primary in the same way as `hactl query`, and
+	prints each SQL statement that it runs. To print the statements without running them, add
+	\`*--dry-run*`.
+
+	If a statement fails, `hactl reindex` continues with the other databases and exits with
+	code 1. The database that failed keeps its old collation versions, so the command tries it
+	again the next time.
 
 	*--dry-run*
-		check the change and show it, but do not make it
+		Check and show the change, but do not apply it.
 
 	*--password*
-		ask for the role's password
+		Prompt for the role's password.
 
 	*-U*, *--user* ROLE
-		the role (default: POSTGRES\_USER, else postgres); query also takes *--username*
+		The PostgreSQL role to log in as (default: POSTGRES\_USER, or postgres if that is not
+		set). The `query` command also accepts *--username*.
 
 	*-d*, *--database* NAME
-		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query and
-		backups also take *--dbname*
+		The database to use (default: POSTGRES\_DB, then POSTGRES\_USER, then postgres). The
+		\`query` and `backups` commands also accept *--dbname*.
 
 	Example: hactl reindex *--dry-run*
 
 *level* [hold|release]
-	Show which level the members' common language is at, and which versions they run. After an
-	update the version before can still be started until the level is raised; hold keeps it
-	so, and release lets the level be raised as soon as all members speak it.
+	The `hactl level` command shows the protocol version (called the level) that the cluster's
+	machines use to communicate, and the Hawser version on each machine. After you update
+	Hawser, you can roll back to the previous version only until the cluster switches to a
+	higher protocol version.
+
+	To keep the option of rolling back a Hawser update, run `hactl level hold` before you
+	update. To make the update final, run `hactl level release`. The cluster then switches to
+	the new protocol version as soon as all machines support it.
 
 	Example: hactl level hold
 
 ## Connect
 
 *uri*
-	Print one URI with all members, which always leads to the primary; with *--read-only* to a
-	standby. For clients without a gateway: libpq tries the servers in turn until one accepts
-	writes. With *--gateway* the URI leads there, and the port decides where its statements
-	go; with *--read-only*, give only the host, and Pgpool-II's read port is added. Node's pg
-	knows only one host, so *--format* node needs *--gateway*.
+	The `hactl uri` command prints a connection URI that lists all database servers of the
+	cluster. A PostgreSQL driver such as libpq tries each server until it finds the one that
+	accepts writes, so the URI still works after a failover, without a proxy. To get a URI
+	that prefers a standby, add `*--read-only*`.
+
+	To print a URI that connects through a gateway (a proxy such as Pgpool-II or PgBouncer),
+	run `hactl uri *--gateway* HOST:PORT`. The port determines which server gets the queries.
+	If you also use `*--read-only*`, give only the host, and hactl adds the port on which
+	Pgpool-II serves read queries.
+
+	The `pg` driver for Node.js accepts only one host in a URI, so `hactl uri *--format* node`
+	also requires `*--gateway*`.
 
 	*--read-only*
-		prefer a standby
+		Prefer a standby to the primary.
 
 	*-U*, *--user* ROLE
-		the role (default: POSTGRES\_USER, else postgres); query also takes *--username*
+		The PostgreSQL role to log in as (default: POSTGRES\_USER, or postgres if that is not
+		set). The `query` command also accepts *--username*.
 
 	*-d*, *--database* NAME
-		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query and
-		backups also take *--dbname*
+		The database to use (default: POSTGRES\_DB, then POSTGRES\_USER, then postgres). The
+		\`query` and `backups` commands also accept *--dbname*.
 
 	*--format* DRIVER
-		libpq, psycopg, asyncpg, jdbc, npgsql or node; without it, a URI that most drivers read
+		Format the output for this driver: libpq, psycopg, asyncpg, jdbc, npgsql or node. By
+		default, hactl prints a URI that most drivers accept.
 
 	*--gateway* HOST:PORT
-		lead to this gateway instead of the servers; several with commas
+		Connect through this proxy instead of directly to the servers. Separate several proxies
+		with commas.
 
 	*--ca-file* FILE
-		where the client has the output of hactl ca
+		The path, on the client's machine, of the CA file that you saved from `hactl ca`.
 
 	*--sslmode* MODE
-		as in libpq (default: verify-full with *--ca-file*, else require)
+		The TLS mode, as in libpq (default: verify-full with *--ca-file*, and require without it).
 
 	*--libpq* MAJOR
-		the version of the client's libpq (default: that of the servers)
+		The major version of the client's libpq (default: the version of the servers).
 
 	Example: psql "$(hactl uri)"
 
 *gateway* [forget]
-	Compare each gateway's view of each server (PGPOOL\_HOSTS) with the cluster's, and mark
-	differences. Exit 1 if there are any, if a gateway is not reached, or if no gateway is
-	known.
+	The `hactl gateway` command checks the gateways (the proxies that applications connect to,
+	such as those listed in `PGPOOL\_HOSTS`). It compares the role and state that each gateway
+	assumes for each server with the real ones, and marks any differences. It exits with code
+	1 if there is a difference, if a gateway is unreachable, or if no gateway is known.
 
-	gateway forget: Stop expecting the gateways that have vanished or were stopped.
+	After you have permanently removed a gateway (a connection proxy), run `hactl gateway
+	forget`. Hawser then stops expecting the gateways that have disappeared or were stopped,
+	and no longer reports them as missing.
 
 	Example: hactl gateway
 
 *ca*
-	Print the CA certificates that clients verify servers, gateways and agents with. If the
-	agents are not verified, their fingerprints go to standard error.
+	The `hactl ca` command prints the CA certificates that clients need to verify TLS
+	connections to the cluster's PostgreSQL servers, proxies and HTTP API. If hactl cannot
+	verify the machines that sent the certificates, it also prints the certificates'
+	fingerprints on standard error, so that you can check them yourself.
 
 	Example: hactl ca > ca.crt
 
 *certificate* NAME
-	Print a client certificate for the HTTP port and its private key, valid for 90 days. The
-	audit shows NAME. It needs the cluster secret, and only a rotation of that revokes it. Not
-	for clusters with their own PKI.
+	The `hactl certificate NAME` command prints a client certificate and its private key for
+	Hawser's HTTP API, for example for Prometheus. The certificate is valid for 90 days, and
+	requests that use it appear under NAME in the audit log.
+
+	The `hactl certificate` command needs the cluster secret (`HA\_CLUSTER\_SECRET\_FILE`),
+	and the only way to revoke a certificate is to change that secret. If your cluster uses
+	your own certificate authority, issue client certificates with that authority instead.
 
 	Example: hactl certificate prometheus > client.pem
 
 ## About hactl
 
-*help* [VERB]
-	Print the list of verbs, the help of VERB, or the options that all verbs take.
+*help* [COMMAND]
+	The `hactl help` command lists all commands. To see the description, the options and an
+	example of one command, run `hactl help COMMAND`. To see the options that all commands
+	accept, run `hactl help options`.
 
 	Example: hactl help switchover
 
 *version* [CLUSTER]
-	Print the versions of hactl and of the agents.
+	The `hactl version` command prints the version of hactl, and the version of Hawser on each
+	machine that responds.
 
 	Example: hactl version
 
 *completion* bash|zsh
-	Print a script that completes verbs, options and members. Source it, or install it where
-	the shell looks for completions.
+	The `hactl completion` command prints a script for Bash or Zsh that completes commands,
+	options and machine names when you press Tab. Load the script with `source`, or save it in
+	your shell's directory for completion scripts.
 
 	Example: source <(hactl completion bash)
 
 ## As in patronictl
 
 *list* [CLUSTER]
-	List the members that have a database, with the columns of patronictl.
+	The `hactl list` command lists the cluster's database servers, with the same columns as
+	Patroni's `patronictl list`.
 
 	*-w*, *--watch* [SECONDS]
-		repeat, by default every second
+		Refresh the output at this interval (default: every second).
 
 	*-W*, *--watch-slowly*
-		repeat every 2 seconds
+		Refresh the output every 2 seconds.
 
 	*-f*, *--format* pretty|tsv|json|yaml
-		how to print patronictl's table
+		The output format of the table, as in patronictl.
 
 	*-e*, *--extended*
-		show the columns that are empty, too
+		Also show the columns that are empty.
 
 	*-t*, *--timestamp*
-		print the time first
+		Print the current time before the table.
 
 	Example: hactl list *-f* json
 
 *show-config* [CLUSTER]
-	Print the settings for all members under Patroni's names, as YAML.
+	The `hactl show-config` command prints the settings that apply to all machines as YAML,
+	with the key names that Patroni uses.
 
 	Example: hactl show-config
 
 *edit-config* [CLUSTER]
-	Change the settings for all members under Patroni's names, in an editor unless an option
-	says how.
+	The `hactl edit-config` command changes the settings that apply to all machines, with the
+	key names that Patroni uses. It opens an editor, unless you give the change with
+	\`*--set*`, `*--pg*`, `*--apply*` or `*--replace*`.
 
 	*-s*, *--set* NAME=VALUE
-		set a key, such as ttl=4; the value null removes it
+		Set a configuration key, such as ttl=4. The value null removes the key.
 
 	*-p*, *--pg* NAME=VALUE
-		the same below postgresql.parameters
+		Set a PostgreSQL parameter, such as work\_mem=8MB. This is short for *--set*
+		postgresql.parameters.NAME=VALUE.
 
 	*--apply* FILE
-		merge this YAML; - is standard input
+		Merge this YAML file into the configuration. Use - for standard input.
 
 	*--replace* FILE
-		replace everything with this YAML
+		Replace the whole configuration with this YAML file.
 
 	*-q*, *--quiet*
-		do not show the differences
+		Do not show the differences.
 
 	Example: hactl edit-config *-p* work\_mem=8MB *--force*
 
 *dsn* [CLUSTER]
-	Print connection parameters of the primary; with *--read-only* of a standby. For clients
-	that connect once, and ask again when they lose the connection.
+	The `hactl dsn` command prints the host and port of the current primary as libpq
+	connection parameters. With `*--read-only*`, it prefers a standby. The output is wrong
+	after a failover, so a script must run the command again whenever it loses its connection.
 
 	*-r*, *--role* primary|replica|any
-		only members with this role; leader means primary, and standby means replica
+		Select only the servers with this role. You can also write `leader` for `primary`, and
+		\`standby` for `replica`.
 
 	*-m*, *--member* NODE
-		this member
+		Use the server on this machine.
 
 	*--read-only*
-		prefer a standby
+		Prefer a standby to the primary.
 
 	Example: psql "$(hactl dsn) dbname=app"
 
 *query* [CLUSTER]
-	Run statements on the primary, or where *--role* or *--member* say, and print the rows of
-	the last one. The server is verified with the CA of the agents. The password is
-	PGPASSWORD, else for the superuser POSTGRES\_PASSWORD, else that of ~/.pgpass.
+	The `hactl query` command runs SQL statements on the primary, and prints the rows that the
+	last statement returns. To use another server, add `*--role*` or `*--member*`. The command
+	verifies the server's TLS certificate with the cluster's CA.
+
+	The `hactl query` command takes its password from `PGPASSWORD`. If that variable is not
+	set, it uses `POSTGRES\_PASSWORD` when it logs in as the superuser, and otherwise the file
+	\`~/.pgpass`.
 
 	*-w*, *--watch* [SECONDS]
-		repeat, by default every second
+		Refresh the output at this interval (default: every second).
 
 	*-W*, *--watch-slowly*
-		repeat every 2 seconds
+		Refresh the output every 2 seconds.
 
 	*-r*, *--role* primary|replica|any
-		only members with this role; leader means primary, and standby means replica
+		Select only the servers with this role. You can also write `leader` for `primary`, and
+		\`standby` for `replica`.
 
 	*-m*, *--member* NODE
-		this member
+		Use the server on this machine.
 
 	*-c*, *--command* SQL
-		the statements
+		The SQL statements to run.
 
 	*-f*, *--file* FILE
-		a file with the statements; - is standard input
+		Read the SQL statements from this file. Use - for standard input.
 
 	*--format* pretty|tsv|json|yaml
-		how to print the rows (default tsv)
+		The output format of the rows (default: tsv).
 
 	*--delimiter* TEXT
-		between the columns of tsv
+		The text that separates the columns in the tsv format.
 
 	*--pinned*
-		ignore the role, search\_path, time limits and read-only mode that the database has set
+		Ignore the role, search\_path, timeouts and read-only mode that are set as defaults for
+		the database.
 
 	*--password*
-		ask for the role's password
+		Prompt for the role's password.
 
 	*-U*, *--user* ROLE
-		the role (default: POSTGRES\_USER, else postgres); query also takes *--username*
+		The PostgreSQL role to log in as (default: POSTGRES\_USER, or postgres if that is not
+		set). The `query` command also accepts *--username*.
 
 	*-d*, *--database* NAME
-		the database (default: POSTGRES\_DB, else POSTGRES\_USER, else postgres); query and
-		backups also take *--dbname*
+		The database to use (default: POSTGRES\_DB, then POSTGRES\_USER, then postgres). The
+		\`query` and `backups` commands also accept *--dbname*.
 
 	Example: hactl query *-r* replica *-c* 'SELECT pg\_catalog.now()'
 
 # OPTIONS
 
-All verbs take these. A verb refuses any other option that is not listed with it.
+All commands accept these options. A command refuses any other option unless it is listed with that command.
 
 *-j*, *--json*
-	print JSON
+	Print the output as JSON.
 
 *-u*, *--url* URL[,URL]
-	agents to ask (default: HA\_URL, else PRIMARY\_IP, REPLICAS\_IP, WITNESS\_IPS, READER\_IPS
-	and NODE\_IP with HA\_HTTP\_PORT, else 127.0.0.1:8008)
+	The URLs of the Hawser agents to contact. The default is HA\_URL. Without that variable,
+	hactl uses the addresses in PRIMARY\_IP, REPLICAS\_IP, WITNESS\_IPS, READER\_IPS and
+	NODE\_IP with the port HA\_HTTP\_PORT, or 127.0.0.1:8008 if none is set.
 
 *--timeout* SECONDS
-	total time to wait (default 60)
+	The maximum total time to wait (default: 60).
 
 *--force*
-	do not ask. Required by accept and by failover *--dead*, which may lose writes, as
-	promote-cluster and demote-cluster then may; declare records a lower *--number*; restart
-	*--at* replaces a schedule
+	Do not ask for confirmation. This option is required by `accept` and `failover *--dead*`,
+	which can lose data, and it allows `promote-cluster` and `demote-cluster` to lose data. It
+	also lets `declare` record a lower `*--number*`, and lets `restart *--at*` replace a
+	scheduled restart.
 
 *--color* auto|always|never
-	when to use colors
+	When to use colors in the output.
 
 *-h*, *--help*
-	print the list of verbs, or the help of one
+	List all commands, or show the help of one command.
 
 *-V*, *--version*
-	print the version of hactl
+	Print the version of hactl.
 
 *--config-file* FILE
-	patronictl's option, also *-c* before the verb; the file is not read
+	Accepted for compatibility with patronictl (also as *-c* before the command). The file is
+	not read.
 
 # ENVIRONMENT
 
