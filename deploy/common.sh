@@ -48,7 +48,9 @@ fault() {
     echo "hawser: $(with_line "$*")" >&2
     n_faults=$((n_faults + 1))
 }
-end_if_faulty() { [ "$n_faults" -eq 0 ] || die "nothing was changed; correct this first"; }
+end_if_faulty() {
+    [ "$n_faults" -eq 0 ] || die "nothing was changed. Fix the errors above, then run this command again"
+}
 die() {
     echo "hawser: $(with_line "$*")" >&2
     exit 1

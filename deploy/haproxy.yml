@@ -1,5 +1,6 @@
-# HAProxy in the place of Pgpool-II: port 5000 writes, port 5001 reads. It knows no passwords and asks
-# the agents over HTTPS. deploy/hawser makes haproxy.rendered.cfg of haproxy.cfg and the members.
+# Runs HAProxy instead of Pgpool-II. Port 5000 routes to the primary, and port 5001 to the standbys.
+# HAProxy needs no passwords, and asks the agents over HTTPS which server is the primary.
+# deploy/hawser creates its configuration from haproxy.cfg and the members' addresses:
 #   deploy/hawser deploy --gateway haproxy
 version: "3.8"
 
@@ -10,7 +11,7 @@ services:
 
   haproxy:
     image: ${HAWSER_HAPROXY_IMAGE:-haproxy:2.6}
-    # By these, haproxy.cfg decides how long it waits for a primary that does not respond.
+    # haproxy.cfg uses these to decide how long to wait for a primary that does not respond.
     environment:
       HA_FAILOVER: ${HA_FAILOVER:-}
       HA_LEASE_MS: ${HA_LEASE_MS:-}
@@ -33,7 +34,7 @@ services:
       rollback_config: *gateway_update
 
 configs:
-  # A config cannot change; the sum of its content in the name makes a new one of each content.
+  # A Docker config cannot be changed, so its name includes a checksum of its content.
   haproxy:
     name: ${STACK}_haproxy_${HAPROXY_CFG_SUM:?deploy/hawser sets it}
     file: ${HAPROXY_CFG:?deploy/hawser sets it}

@@ -17,7 +17,7 @@ check_database() {
     docker run --rm -i --network none "${@:3}" "$1" sh -c '
         tar -x -C /tmp --no-same-owner || exit
         [ -z "$TZ" ] || [ -f "/usr/share/zoneinfo/$TZ" ] || {
-            echo "TZ=$TZ: no such time zone; allowed: a name such as Europe/Madrid" >&2
+            echo "TZ=$TZ: unknown time zone. Use a name such as Europe/Madrid" >&2
             exit 1
         }
         exec "$@"' sh /usr/sbin/haagent --check "$2" <"$scratch/configs.tar"

@@ -46,7 +46,7 @@ meanwhile() {
     told_at=$SECONDS
     find_twin
     while IFS= read -r line; do
-        [ -n "${told[$line]:-}" ] || say "Swarm says: $line" >&2
+        [ -n "${told[$line]:-}" ] || say "Swarm reports an error for the task $line" >&2
         told[$line]=1
     done < <(docker stack ps --no-trunc --format '{{.DesiredState}} {{.CurrentState}}|{{.Name}} {{.Node}}: {{.Error}}' \
         "$STACK" 2>/dev/null |

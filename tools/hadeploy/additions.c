@@ -69,7 +69,8 @@ additions_check_files(const struct deployment *d)
             continue;
         }
         if (ask_for_copy(f).status != 0 || copy->size == 0) {
-            TELL("fault %s=%s: %s is empty or cannot be read; allowed: a file on this machine",
+            TELL("fault %s=%s: %s is empty or cannot be read. Specify a readable file on this "
+                 "machine",
                  f->variable,
                  value,
                  path_beside_file(value));
@@ -77,8 +78,8 @@ additions_check_files(const struct deployment *d)
                    (strstr(copy->text, "PRIVATE KEY-----") != NULL ||
                     !matches(copy->text, "(^|\n)-----BEGIN [^\n]*CERTIFICATE-----"))) {
             /* Each user in a task can read it, and PostgreSQL sees it only at a later reload. */
-            TELL("fault %s=%s: %s has a private key, or no certificate; allowed: certificates in "
-                 "PEM",
+            TELL("fault %s=%s: %s contains a private key, or no certificate. The file must contain "
+                 "only certificates in PEM format",
                  f->variable,
                  value,
                  path_beside_file(value));
@@ -119,7 +120,7 @@ add_scripts(struct deployment *d, const struct owners_file *f)
     const char *folder = format("%s/", f->copy);
 
     if (unreadable.status != 0) {
-        TELL("fault %s=%s: %s is no readable directory on this manager",
+        TELL("fault %s=%s: %s is not a readable directory on this machine",
              f->variable,
              get(f->variable),
              path_beside_file(get(f->variable)));
@@ -209,8 +210,8 @@ add_secrets_of_other_programs(struct deployment *d)
                  variable,
                  secret);
         } else if (!has_secret(d, secret)) {
-            TELL("fault HAWSER_SECRETS: %s: no such secret; create it: docker secret create NAME "
-                 "FILE",
+            TELL("fault HAWSER_SECRETS: %s: its Docker secret does not exist. To create the "
+                 "secret, run: docker secret create NAME FILE",
                  variable);
         } else if (matches(variable, "_FILE$")) {
             put(d->extras, variable, format("/run/secrets/%s", variable));
@@ -237,11 +238,14 @@ add_named_secret(struct deployment *d,
         return;
     }
     if (is_secret_of_cluster(d, get(variable))) {
-        TELL("fault %s=%s is a secret of the cluster; allowed: a separate one",
+        TELL("fault %s=%s is one of the cluster's own secrets. Create a separate Docker secret for "
+             "this variable",
              variable,
              get(variable));
     } else if (!has_secret(d, get(variable))) {
-        TELL("fault %s: no such secret; create it: docker secret create NAME FILE", variable);
+        TELL("fault %s: its Docker secret does not exist. To create the secret, run: docker secret "
+             "create NAME FILE",
+             variable);
     } else {
         put(d->extras, format("%s_FILE", of_agent), format("/run/secrets/%s", file));
         ADD(d->for_check, "-e", format("%s=%s", of_agent, stand_in));
@@ -301,14 +305,16 @@ additions_check_roles(const struct deployment *d)
 {
     for (char **name = items(listed("ROLE_SECRETS")); *name != NULL; name++) {
         if (!has_secret(d, *name)) {
-            TELL("fault ROLE_SECRETS: no such secret: %s; create it: docker secret create %s FILE",
+            TELL("fault ROLE_SECRETS: the Docker secret %s does not exist. To create it, run: "
+                 "docker secret create %s FILE",
                  *name,
                  *name);
         }
     }
     for (char **name = items(role_secrets_of_pgpool(d)); *name != NULL; name++) {
         if (!names_contain(get("ROLE_SECRETS"), *name)) {
-            TELL("fault PGPOOL_ROLE_SECRETS: %s is not in ROLE_SECRETS; allowed: names from there",
+            TELL("fault PGPOOL_ROLE_SECRETS: %s is not in ROLE_SECRETS. Add it there, or remove it "
+                 "from PGPOOL_ROLE_SECRETS",
                  *name);
         }
     }

@@ -66,8 +66,9 @@ refuse_foreign_services(const struct deployment *d)
         }
     }
     if (*foreign != '\0' && !is_set("replace")) {
-        DIE("STACK=%s: these services are not Hawser's: %s; nothing was changed. Choose another "
-            "STACK, or save their data and add --replace (docs/install/migrating.md)",
+        DIE("STACK=%s: the stack already has these services, which are not Hawser's: %s. Nothing "
+            "was changed. Choose another STACK name, or back up their data and add --replace "
+            "(docs/install/migrating.md)",
             get("STACK"),
             foreign);
     }
@@ -89,8 +90,9 @@ check_volume(const struct deployment *d)
             continue;
         }
         if (*used != '\0' && !same(used, volume_name())) {
-            TELL("fault the stack %s keeps its data in the volume %s, these files in %s: the "
-                 "databases would start empty. Set HAWSER_VOLUME=%s, or deploy with another STACK",
+            TELL("fault the stack %s keeps its data in the volume %s, but your settings specify "
+                 "the volume %s, so the databases would start empty. Set HAWSER_VOLUME=%s, or "
+                 "deploy with another STACK name",
                  get("STACK"),
                  used,
                  volume_name(),
@@ -218,8 +220,8 @@ check_gateways(struct deployment *d)
     for (char **name = items(listed("HAWSER_NETWORKS")); *name != NULL; name++) {
         if (swarm_find(d->swarm.networks, "Name", *name) == NULL &&
             swarm_find(d->swarm.networks, "Id", *name) == NULL) {
-            TELL("fault HAWSER_NETWORKS: %s: no network of this Swarm; allowed: those of docker "
-                 "network ls -f scope=swarm",
+            TELL("fault HAWSER_NETWORKS: %s is not a network of this Swarm. To list the networks, "
+                 "run: docker network ls -f scope=swarm",
                  *name);
         }
     }
@@ -235,9 +237,10 @@ check_gateways(struct deployment *d)
     }
     if (names_contain(d->gateways, "pgbouncer") && is("PGBOUNCER_PUBLISH_MODE", "host") &&
         strtoul(n_pgbouncers, NULL, 10) >= json_array_size(d->swarm.nodes)) {
-        TELL("fault PGBOUNCER_REPLICAS=%s: with PGBOUNCER_PUBLISH_MODE=host an update needs a node "
-             "whose ports are free; allowed: fewer than the Swarm has nodes",
-             n_pgbouncers);
+        TELL(
+            "fault PGBOUNCER_REPLICAS=%s: with PGBOUNCER_PUBLISH_MODE=host, an update needs a node "
+            "on which PgBouncer's ports are free. Use fewer replicas than the Swarm has nodes",
+            n_pgbouncers);
     }
 }
 
@@ -273,7 +276,8 @@ check_network(const struct deployment *d, const char *name, const char *cure)
     {
         if (subnet_has_member(fact(range, "Subnet"))) {
             TELL("%s the Swarm's network %s has the subnet %s, which overlaps with the machines' "
-                 "addresses, so its tasks reach no member. The cure: %s",
+                 "addresses, so containers on that network cannot reach the databases. To fix it: "
+                 "%s",
                  stack_runs(d) ? "warn" : "fault",
                  name,
                  fact(range, "Subnet"),
@@ -292,21 +296,25 @@ void
 check_networks(const struct deployment *d)
 {
     for (char **own = items(own_networks(d)); *own != NULL; own++) {
-        check_network(d,
-                      *own,
-                      format("docker stack rm %s; docker network rm %s; and deploy again",
-                             get("STACK"),
-                             *own));
+        check_network(
+            d,
+            *own,
+            format("run `docker stack rm %s` and `docker network rm %s`, then deploy again",
+                   get("STACK"),
+                   *own));
     }
     if ((!is("gateway", "pgbouncer") && !is("PGPOOL_PUBLISH_MODE", "host")) ||
         (names_contain(d->gateways, "pgbouncer") && !is("PGBOUNCER_PUBLISH_MODE", "host"))) {
         check_network(d,
                       "ingress",
-                      "docker network rm ingress; then, with a subnet that you do not use: docker "
-                      "network create --driver overlay --ingress --subnet 10.255.0.0/24 ingress");
+                      "run `docker network rm ingress`, then create it again with a subnet that "
+                      "you do not use, for example: docker network create --driver overlay "
+                      "--ingress --subnet 10.255.0.0/24 ingress");
     }
     for (char **name = items(listed("HAWSER_NETWORKS")); *name != NULL; name++) {
         check_network(
-            d, *name, "remove it, and create it again with a --subnet that you do not use");
+            d,
+            *name,
+            "remove the network, and create it again with a --subnet that you do not use");
     }
 }

@@ -24,13 +24,13 @@ cluster_recall(struct deployment *d)
         return;
     }
     if (is_set("HA_CLUSTER_ID")) {
-        DIE("HA_CLUSTER_ID=%s: the nodes would wait for that cluster; allowed for a new one: no "
-            "such line",
+        DIE("HA_CLUSTER_ID=%s: with this variable, the nodes would wait for that cluster instead "
+            "of creating a new one. Remove the variable, then run this command again",
             get("HA_CLUSTER_ID"));
     }
     if (is_set("new_cluster") && stack_runs(d)) {
-        DIE("--new-cluster: the stack %s exists; nothing was changed. First type: docker stack rm "
-            "%s",
+        DIE("--new-cluster: the stack %s still exists, so nothing was changed. To create a new "
+            "cluster, first remove the stack with: docker stack rm %s",
             get("STACK"),
             get("STACK"));
     }
@@ -89,9 +89,9 @@ cluster_judge(struct deployment *d)
     if (*d->cluster_id == '\0') {
         d->cluster_id = is_set("restore_to") ? "" : answering;
     } else if (*answering != '\0' && !same(answering, d->cluster_id)) {
-        DIE("the agents belong to another cluster, %s, than this stack has had, %s; nothing was "
-            "changed. Give the nodes their volumes back; to keep what runs now, set "
-            "HA_CLUSTER_ID=%s",
+        DIE("the running agents belong to the cluster %s, but this stack expects the cluster %s, "
+            "so nothing was changed. Put the original volumes back on the nodes. Or, to keep the "
+            "cluster that is running, set HA_CLUSTER_ID=%s",
             answering,
             d->cluster_id,
             answering);

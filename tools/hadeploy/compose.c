@@ -141,7 +141,7 @@ resolve_merge_keys(json_t *tree)
     {
         if (json_object_update_missing(tree, source) != 0) {
             TELL("fault a compose file of the stack has a merge key (<<) whose value is not a "
-                 "mapping; allowed: <<: *anchor, or <<: [*first, *second]");
+                 "mapping. Write <<: *anchor or <<: [*first, *second]");
         }
     }
 }

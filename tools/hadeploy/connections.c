@@ -115,11 +115,12 @@ check_connections(const char *conf_file)
     if (fit_connections((struct fit_gateways){.of_pgpools = n * each}, most, RESERVED) ==
         FIT_SHORT) {
         TELL("%s PGPOOL_NUM_INIT_CHILDREN=%lu: %sthe gateways can open %lu times %lu connections, "
-             "%lu in all, to a server that has max_connections=%lu and reserves %d; allowed: fewer "
-             "sessions or gateways, or max_connections=%lu in POSTGRESQL_CONF",
+             "%lu in total, but the server has max_connections=%lu and reserves %d of them, so "
+             "clients could be refused. Use fewer connections or gateways, or set "
+             "max_connections=%lu in POSTGRESQL_CONF",
              is_new_file && n * each > before ? "fault" : "note",
              children,
-             reads > 0 ? format("with PGPOOL_READ_SESSIONS=%lu ", reads) : "",
+             reads > 0 ? format("with PGPOOL_READ_SESSIONS=%lu, ", reads) : "",
              n,
              each,
              n * each,

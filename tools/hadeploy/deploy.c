@@ -53,7 +53,7 @@ refuse_unless_forced(const char *danger, const char *remedy)
     if (is_set("force")) {
         TELL("warn %s", danger);
     } else {
-        TELL("fault %s. %s; deploy --force goes on all the same", danger, remedy);
+        TELL("fault %s. %s. To accept this risk and continue, add --force", danger, remedy);
     }
 }
 
@@ -71,7 +71,8 @@ judge_plan(const struct deployment *d)
                    d->survey_failure),
             "Try again");
     } else if (*d->plan.danger != '\0') {
-        refuse_unless_forced(d->plan.danger, "Bring that member back, or remove it");
+        refuse_unless_forced(d->plan.danger,
+                             "First start the missing member, or remove it from the cluster");
     } else if (stops_members && *picture_text(d->status, "cluster_id") == '\0') {
         /* This is no refusal, because the deployment may be what brings the cluster back. */
         TELL("warn no agent responds, so Hawser cannot check whether a restart is safe. The "

@@ -87,7 +87,7 @@ remember(const struct reader *r, const struct envfile *f)
     const size_t len = strlen(f->value) - 2 * n_quotes;
 
     if (len > VALUE_MAX) {
-        FAULT(r->path, f->line, "%s: too long; allowed: %d bytes", f->name, VALUE_MAX);
+        FAULT(r->path, f->line, "%s: the value is longer than %d bytes", f->name, VALUE_MAX);
         return;
     }
     if (line != NULL) {
@@ -122,7 +122,7 @@ read_statement(const struct reader *r, const struct python *p)
                !matches(f.value, "^('[^'\\]*'|\"[^\"\\]*\"|[A-Za-z0-9_.-]+)$")) {
         FAULT(r->path,
               p->line,
-              "%s: the file is parsed, not executed; allowed: %s = 'value'%s",
+              "%s: the file is parsed, not executed, so the line must have the form %s = 'value'%s",
               name,
               name,
               p->is_in_block ? ", outside of any block" : "");

@@ -26,16 +26,15 @@ why_not(const char *name)
     size_t n;
 
     if (matches(name, "_OTHER_FILE$")) {
-        return "deploy/hawser rotate provides the second generation";
+        return "to replace a secret, use deploy/hawser rotate";
     }
     for (const struct config_variable *v = config_variables(&n); n > 0; n--, v++) {
         if (v->why_not != NULL && names_contain(both, v->name)) {
             return v->why_not;
         }
     }
-    return matches(name, "^POSTGRES_.*_FILE$")
-               ? format("allowed: %.*s, with the value itself", stem, name)
-               : NULL;
+    return matches(name, "^POSTGRES_.*_FILE$") ? format("set %.*s to the value instead", stem, name)
+                                               : NULL;
 }
 
 static const char *
@@ -45,10 +44,11 @@ about_unknown(const char *name)
 
     return why_not(name) != NULL
                ? format("%s: the stack does not support it; %s", name, why_not(name))
-               : format("%s: no such variable; %sallowed: those in the original hawser.env, and "
-                        "those that HA_SERVER_ENV or HA_INITDB_ENV name",
+               : format("%s: unknown variable. %sThe example hawser.env lists Hawser's variables. "
+                        "To pass a variable to another program, list its name in HA_SERVER_ENV or "
+                        "HA_INITDB_ENV",
                         name,
-                        like != NULL ? format("is %s meant? ", like) : "");
+                        like != NULL ? format("Did you mean %s? ", like) : "");
 }
 
 /* Whether the variable may be set for another program. */

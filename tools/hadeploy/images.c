@@ -290,8 +290,8 @@ bool
 image_demand(const struct image *image)
 {
     if (image->here == NULL) {
-        TELL("%s %s=%s: no such image, neither here nor in a registry; docs/install/swarm.md, step "
-             "2, loads or builds it",
+        TELL("%s %s=%s: this image was not found on this machine or in a registry. To load or "
+             "build it, see docs/install/swarm.md",
              is_needed_here(image) ? "fault" : "warn",
              image->variable,
              image->name);

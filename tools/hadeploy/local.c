@@ -143,8 +143,9 @@ local_add(json_t *stack)
         names = format("%s%s%s", names, matches(names, ",$") ? "" : ",", json_string_value(name));
     }
     if (strlen(names) >= TRUST_NAMES_MAX) {
-        DIE("HA_GATEWAY_NAMES: with the names of the stack %s, these are %zu bytes too long for "
-            "the gateways' certificate; allowed: shorter names, or PGPOOL_LOCAL=off",
+        DIE("HA_GATEWAY_NAMES: together with the host names of the stack %s, this list is %zu "
+            "bytes too long for the gateways' certificate. Use fewer or shorter names, or set "
+            "PGPOOL_LOCAL=off",
             get("STACK"),
             strlen(names) - TRUST_NAMES_MAX + 1);
     }

@@ -60,21 +60,22 @@ check_members(const char *primary, const char *members, const char *readers)
         const bool is_reader = names_contain(readers, *a);
 
         if (is_reader && names_contain(members, *a)) {
-            return REFUSE("READER_IPS: %s is the primary or in REPLICAS_IP as well; allowed: each "
-                          "address once",
-                          *a);
+            return REFUSE(
+                "READER_IPS: %s is also the primary or in REPLICAS_IP. List each address only once",
+                *a);
         }
         if (!is_reader && names_contain(listed, *a)) {
-            return REFUSE("REPLICAS_IP, PRIMARY_IP: %s is listed twice; allowed: each address once",
-                          *a);
+            return REFUSE(
+                "REPLICAS_IP, PRIMARY_IP: %s is listed twice. List each address only once", *a);
         }
         if (!names_contain(eligible, *a) && !names_contain(get("expelled"), *a)) {
-            return REFUSE("%s: %s is no node that runs a database; allowed: %s",
-                          is_primary  ? "PRIMARY_IP"
-                          : is_reader ? "READER_IPS"
-                                      : "REPLICAS_IP",
-                          *a,
-                          eligible);
+            return REFUSE(
+                "%s: %s is not the address of a database node in this Swarm. Choose from: %s",
+                is_primary  ? "PRIMARY_IP"
+                : is_reader ? "READER_IPS"
+                            : "REPLICAS_IP",
+                *a,
+                eligible);
         }
         listed = with(listed, " ", *a);
         replicas = is_primary || is_reader ? replicas : with(replicas, ",", *a);
@@ -101,15 +102,17 @@ find_members(void)
     const char *members = "";
 
     if (*primary == '\0') {
-        return *node == '\0'
-                   ? REFUSE("PRIMARY_IP is not set, nor is POSTGRES_PRIMARY_NODE")
-                   : REFUSE("POSTGRES_PRIMARY_NODE=%s: no node of this Swarm; allowed: %s",
-                            node,
-                            column(0, true));
+        return *node == '\0' ? REFUSE("PRIMARY_IP is not set. Set it to the primary's address, or "
+                                      "set POSTGRES_PRIMARY_NODE to the primary's node name")
+                             : REFUSE("POSTGRES_PRIMARY_NODE=%s: this is not a node of this Swarm. "
+                                      "Choose one of: %s",
+                                      node,
+                                      column(0, true));
     }
     if (!matches(primary, "^[^, \t]+$")) {
-        return REFUSE("PRIMARY_IP=%s: allowed: one address; the others belong in REPLICAS_IP",
-                      primary);
+        return REFUSE(
+            "PRIMARY_IP=%s: the value must be one address. List the other addresses in REPLICAS_IP",
+            primary);
     }
     members = format("%s %s", get("PRIMARY_IP"), get("REPLICAS_IP"));
     if (items(members)[0] == NULL) {
@@ -119,12 +122,12 @@ find_members(void)
         }
     }
     if (!names_contain(members, primary)) {
-        return REFUSE(
-            "POSTGRES_PRIMARY_NODE=%s: its address %s is not in PRIMARY_IP or REPLICAS_IP "
-            "(%s); allowed: one of these, or neither variable set",
-            node,
-            primary,
-            members);
+        return REFUSE("POSTGRES_PRIMARY_NODE=%s: its address %s is not in PRIMARY_IP or "
+                      "REPLICAS_IP (%s). Choose a node with one of these addresses, or remove both "
+                      "variables to use all database nodes",
+                      node,
+                      primary,
+                      members);
     }
     return check_members(primary, members, get("READER_IPS"));
 }

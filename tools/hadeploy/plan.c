@@ -203,7 +203,7 @@ add_silence(struct absence *a)
 {
     if (a->kind == ABSENCE_NONE && !names_contain(get("answering"), a->address)) {
         a->kind = ABSENCE_LOST;
-        a->cause = "its agent does not answer";
+        a->cause = "its agent does not respond";
     }
 }
 
@@ -226,7 +226,7 @@ danger_of_second_stop(const struct swarm *swarm, const struct service *database)
             n_here += a->is_voter;
             n_copies += a->is_voter && a->is_database;
         } else if (a->is_voter) {
-            away = format("%s%s does not run: %s. ", away, a->who, a->cause);
+            away = format("%s%s is not running: %s. ", away, a->who, a->cause);
         }
     }
     const size_t n_needed = strcmp(fact(database->had, "HA_SYNC"), "strict") == 0 ? 3 : 2;
@@ -234,7 +234,7 @@ danger_of_second_stop(const struct swarm *swarm, const struct service *database)
     if (*away == '\0' || (n_here > n_voters / 2 + 1 && n_copies >= n_needed)) {
         return "";
     }
-    return format("%sA restart of the other members would stop the writes", away);
+    return format("%sRestarting the other members would stop writes", away);
 }
 
 /* ---- the way back ---- */

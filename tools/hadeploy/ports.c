@@ -41,7 +41,7 @@ static bool
 is_port(const char *name, const char *text)
 {
     if (!matches(text, "^[1-9][0-9]*$") || strtoul(text, NULL, 10) > UINT16_MAX) {
-        TELL("fault %s=%s: no port; allowed: 1 to 65535", name, text);
+        TELL("fault %s=%s: the value must be a port number from 1 to 65535", name, text);
         return false;
     }
     return true;
@@ -77,12 +77,13 @@ check_own_ports(const char *gateway)
         if (first != NULL && *first == NULL) {
             *first = p[0];
         } else if (first != NULL && !yields(p[0], *first)) {
-            TELL("fault %s=%s: %s is the same; allowed: a port for each%s",
+            TELL("fault %s=%s: %s uses the same port. Choose a different port for one of them%s",
                  is_given ? p[0] : *first,
                  text,
                  is_given ? *first : p[0],
                  is_given && strcmp(p[0], "PGPOOL_PORT") == 0
-                     ? ". PGPOOL_NETWORK_PORT gives it that port on the stack's network"
+                     ? ". To give Pgpool-II that port only on the stack's network, set "
+                       "PGPOOL_NETWORK_PORT"
                      : "");
         }
     }
@@ -126,7 +127,7 @@ check_others_ports(void)
                  port,
                  other,
                  may_work ? " too, so the two cannot run on the same node"
-                          : "; allowed: a free one");
+                          : ". Choose a free port");
         }
     }
     return unpublished;

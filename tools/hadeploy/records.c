@@ -200,7 +200,7 @@ void
 end_if_faulty(void)
 {
     if (is_faulty) {
-        DIE("nothing was changed; correct this first");
+        DIE("nothing was changed. Fix the errors above, then run this command again");
     }
 }
 

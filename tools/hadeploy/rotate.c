@@ -45,21 +45,22 @@ find_rotation(struct deployment *d)
 
     while (!is("name", r.secret->purpose)) {
         if (++r.secret == d->secret + SECRETS) {
-            DIE("rotate %s: no such secret; allowed: %s", get("name"), secrets_purposes(""));
+            DIE("rotate %s: unknown secret. Choose one of: %s", get("name"), secrets_purposes(""));
         }
     }
     /* The next generation of one would be taken for that of the other. */
     if (d->pcp_is_superuser && names_contain("pcp superuser", get("name"))) {
-        DIE("PCP_PASS_SECRET is the superuser's secret; allowed: a separate one, and then a "
-            "deployment");
+        DIE("PCP_PASS_SECRET is the superuser's secret, so neither can be rotated. First set "
+            "PCP_PASS_SECRET to a separate Docker secret, and deploy");
     }
     if (level_of(d, "database") != STACK_LEVEL) {
-        DIE("the stack %s does not run, or not with these files; first: %s",
+        DIE("the stack %s is not running, or was deployed by an older deploy/hawser. First run: %s",
             get("STACK"),
             me("deploy"));
     }
     if (r.is_begun && !is("name", begun[0])) {
-        DIE("another rotation is under way; first: %s", me(format("rotate %s", begun[0])));
+        DIE("another rotation is in progress. Finish it first with: %s",
+            me(format("rotate %s", begun[0])));
     }
     r.from = r.is_begun ? begun[1] : r.secret->used;
     r.to =
@@ -77,7 +78,9 @@ demand_same_gateways(const struct deployment *d)
         const json_t *mode = below(service_of(d, *name), "Spec.Mode");
 
         if (below(mode, "Global") == NULL && picture_int(mode, "Replicated.Replicas") == 0) {
-            DIE("the stack does not run %s; give --gateway as for deploy", *name);
+            DIE("the stack does not run the gateway %s. Add the same --gateway option that you use "
+                "with deploy",
+                *name);
         }
     }
 }
@@ -111,8 +114,8 @@ step_there(const struct rotation *r)
             return at;
         }
     }
-    DIE("the rotation goes from %s to %s, but the databases have %s; to forget it: docker config "
-        "rm %s",
+    DIE("an unfinished rotation replaces the secret %s with %s, but the databases use %s and are "
+        "at none of its steps. To discard the record of that rotation, run: docker config rm %s",
         r->from,
         r->to,
         r->secret->used,
@@ -220,7 +223,9 @@ verb_rotate(struct deployment *d)
         STEP("check_new_secret", d->images[0].here, r.secret->of_agent);
     }
     if (!has_primary && !r.is_begun) {
-        DIE("the cluster has no primary, and nothing was changed: %s", me("status"));
+        DIE("the cluster has no primary, so the rotation was not started. To find the cause, run: "
+            "%s",
+            me("status"));
     }
     r.health = has_primary ? d->health : NO_FAILOVER;
     if (is_set("undo")) {

@@ -32,7 +32,8 @@ secrets_take_names(struct deployment *d)
         d->secret[i] = (struct docker_secret){row[0], row[1], row[2], row[3], first, "", ""};
         set(row[2], first);
         if (!matches(first, "^[A-Za-z0-9][A-Za-z0-9_.-]*$")) {
-            TELL("fault %s: not the name of a Docker secret; allowed: letters, digits, _, . and -",
+            TELL("fault %s: the value must be the name of a Docker secret, which contains only "
+                 "letters, digits, _, . and -",
                  row[2]);
         }
     }
@@ -124,15 +125,16 @@ secrets_check_running(const struct deployment *d)
                  s->used,
                  me(format("rotate %s", s->purpose)));
         } else {
-            TELL("fault %s=%s: no such secret, and the stack %s runs with %s; allowed: %s=%s in "
-                 "%s, or a new secret of that name with the value that is meant",
-                 s->variable,
-                 name,
-                 get("STACK"),
-                 s->used,
-                 s->variable,
-                 s->used,
-                 get("env_file"));
+            TELL(
+                "fault %s=%s: this Docker secret does not exist, and the running stack %s uses %s. "
+                "Set %s=%s in %s, or create the missing secret yourself with the correct value",
+                s->variable,
+                name,
+                get("STACK"),
+                s->used,
+                s->variable,
+                s->used,
+                get("env_file"));
         }
     }
 }
@@ -147,7 +149,9 @@ secrets_check(const struct deployment *d)
         if (*s->used == '\0' && !has_secret(d, get(s->variable))) {
             missing = with(missing, " ", get(s->variable));
             if (*place_of_variable(s->variable) != '\0') {
-                TELL("fault %s=%s: no such secret", s->variable, get(s->variable));
+                TELL("fault %s=%s: this Docker secret does not exist",
+                     s->variable,
+                     get(s->variable));
             }
         }
         if (*s->other != '\0' && !is("verb", "rotate")) {
@@ -162,8 +166,8 @@ secrets_check(const struct deployment *d)
              "password");
     }
     if (*missing != '\0') {
-        TELL("fault no such secret: %s; create the missing ones: %s, or one with your own "
-             "password: docker secret create NAME FILE",
+        TELL("fault these Docker secrets do not exist: %s. To create them with random values, run "
+             "`%s`. To create one with your own value, run: docker secret create NAME FILE",
              missing,
              me("secrets"));
     }

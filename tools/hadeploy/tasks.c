@@ -135,7 +135,7 @@ judge_place(struct absence *a, const struct place *p)
         set_cause(a,
                   ABSENCE_COMING,
                   format("Swarm is starting its task%s%s",
-                         has_failed(p->ended[0]) ? ", after: " : "",
+                         has_failed(p->ended[0]) ? " again after this error: " : "",
                          has_failed(p->ended[0]) ? said_of(p->ended[0]) : ""),
                   "");
     }
@@ -165,7 +165,7 @@ judge_member(const struct swarm *swarm, const char *role, const char *address)
     } else if (is_witness ? strcasecmp(label, "true") != 0 : strcasecmp(label, "false") == 0) {
         set_cause(&a,
                   ABSENCE_HELD,
-                  format("the node's label %s keeps the task away", role),
+                  format("the node's label '%s' does not allow the task to run there", role),
                   format("docker node update --label-add %s=true %s", role, name));
     } else if (IS(p.live, "Status.State", "pending") && IS(p.ended[0], "Status.State", "running")) {
         /* That one has the ports until its hand-over and its checkpoint are done. */
@@ -268,7 +268,7 @@ static void
 tell_absences(const struct absence *all, size_t n)
 {
     for (const struct absence *a = all; a < all + n; a++) {
-        const char *line = format("%s does not run: %s", a->who, a->cause);
+        const char *line = format("%s is not running: %s", a->who, a->cause);
 
         if (a->kind == ABSENCE_NONE) {
             continue;

@@ -1,8 +1,9 @@
 """The last release's deploy/hawser is the oracle of today's.
 
 A seed draws a Swarm, and then files of variables of which some stay deployed. Both scripts get
-each file on the same state, and must leave the same services, secrets and configs, and refuse with
-the same words. `corrected()` lists the differences that are meant.
+each file on the same state, and must exit with the same status, leave the same services, secrets
+and configs, and report the same faults. The wording of a fault may differ. `corrected()` lists the
+differences that are meant.
 """
 import copy
 import random
@@ -110,10 +111,13 @@ def corrected(service):
 
 
 def refusals(said):
-    said = re.sub(r"\S*/deploy/hawser", "deploy/hawser", said)
+    """For each reported fault: its file and line, and the variable or option that it is about.
+
+    A part is empty if the message does not begin with it.
+    """
     return sorted(re.findall(
-        r"^hawser: (?!note:|\.\.\.|the deployment changes|these|no task|the way back).*",
-        said, re.M))
+        r"^hawser: (?!note:|\.\.\.|the deployment changes|these|no task|the way back)"
+        r"(\S+ line \d+: )?([A-Z][A-Z0-9_]+\b|--[a-z-]+)?", said, re.M))
 
 
 def outcome(engine, words, program, **env):
