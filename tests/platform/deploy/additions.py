@@ -15,22 +15,22 @@ NOTIFY_SECRET=app_pass
 HAWSER_SECRETS=AWS_SECRET_ACCESS_KEY=backup_key,APP_PASSWORD_FILE=app_pass
 """
 REFUSED = (
-    ("APP_NAME=x", "APP_NAME: no such variable"),
-    ("HA_SERVER_ENV=P*\nPGPASSWORD=hUsH", "PGPASSWORD: no such variable"),
+    ("APP_NAME=x", "APP_NAME: unknown variable"),
+    ("HA_SERVER_ENV=P*\nPGPASSWORD=hUsH", "PGPASSWORD: unknown variable"),
     ("HA_SERVER_ENV=P*\nPOSTGRES_PASSWORD=hUsH", "its name in SUPERADMIN_PASS_SECRET"),
     ("AWS_REGION=a\nAWS_REGION=b", "AWS_REGION is already set in line"),
-    ("HAWSER_SECRETS=AWS_KEY", "item 1: allowed: VARIABLE="),
-    ("HAWSER_SECRETS=OTHER=backup_key", "OTHER: nothing would use it"),
-    ("HAWSER_SECRETS=AWS_KEY=absent", "AWS_KEY: no such secret"),
-    ("HAWSER_SECRETS=AWS_KEY=hawser_ha_secret.2", "is a secret of the cluster"),
+    ("HAWSER_SECRETS=AWS_KEY", "item 1 must have the form VARIABLE="),
+    ("HAWSER_SECRETS=OTHER=backup_key", "OTHER: no program would receive this variable"),
+    ("HAWSER_SECRETS=AWS_KEY=absent", "AWS_KEY: its Docker secret does not exist"),
+    ("HAWSER_SECRETS=AWS_KEY=hawser_ha_secret.2", "is one of the cluster's own secrets"),
     ("AWS_KEY=x\nHAWSER_SECRETS=AWS_KEY=backup_key", "AWS_KEY is set twice"),
     ("HA_HOOKS=nowhere", "HA_HOOKS=nowhere: "),
-    ("WEBHOOK_SECRET=absent", "WEBHOOK_SECRET: no such secret"),
-    ("WEBHOOK_SECRET=hawser_ha_secret", "is a secret of the cluster"),
-    ("NOTIFY_SECRET=absent", "NOTIFY_SECRET: no such secret"),
+    ("WEBHOOK_SECRET=absent", "WEBHOOK_SECRET: its Docker secret does not exist"),
+    ("WEBHOOK_SECRET=hawser_ha_secret", "is one of the cluster's own secrets"),
+    ("NOTIFY_SECRET=absent", "NOTIFY_SECRET: its Docker secret does not exist"),
     ("HA_NOTIFY=https://a/hUsH", "its name in NOTIFY_SECRET"),
     ("HA_WEBHOOK_SECRET=hUsH", "its name in WEBHOOK_SECRET"),
-    ("HA_INITDB_SCRIPTS=nowhere", "/nowhere is no readable directory"),
+    ("HA_INITDB_SCRIPTS=nowhere", "/nowhere is not a readable directory"),
     ("HA_INITDB_SCRIPTS=large", "dump.sql: too large for a Docker config"))
 
 

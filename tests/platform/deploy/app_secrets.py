@@ -80,8 +80,8 @@ def with_scram_for_all_no_gateway_restarts_for_an_application():
         swarm.hawser("app add wiki")
         check(len(swarm.history) == n_deployments, "the stack was deployed")
         for words, text in (("app load shop - --undo", "app restore NAME --undo"),
-                            ("app add shop --drop-data", "only for app remove"),
-                            ("app remove a'b", "allowed: up to"), ("app load shop /", "readable"),
+                            ("app add shop --drop-data", "only an option of app remove"),
+                            ("app remove a'b", "invalid name"), ("app load shop /", "readable"),
                             (f"app dump shop {swarm.dir}/env", "not overwritten")):
             swarm.hawser(words, text)
     return ()

@@ -25,10 +25,11 @@ def a_repository_is_mounted_and_a_restore_needs_a_new_stack():
         swarm.hawser("restore --from /mnt/old", "with --time TIME")
         swarm.hawser("restore --from /mnt/old --latest --lsn 0/1", "one of --time")
         swarm.hawser("restore --from /mnt/old --time yesterday", "--time yesterday: allowed")
-        swarm.hawser("deploy --latest", "only for restore")
-        swarm.hawser("restore --from /mnt/old --latest", "founds a new cluster")
-        for status, refusal in ((IGNORED, "have data already"), (FAILS, "initdb fails: restore: x"),
-                                (IGNORED_BY_OLDER, "have data already"),
+        swarm.hawser("deploy --latest", "only options of restore")
+        swarm.hawser("restore --from /mnt/old --latest", "creates a new cluster")
+        for status, refusal in ((IGNORED, "already contain data"),
+                                (FAILS, "initdb fails: restore: x"),
+                                (IGNORED_BY_OLDER, "already contain data"),
                                 ({"restore": {"failure": "y"}}, "Restore fails: y"),
                                 (RESTORED, None)):
             swarm.remove_stack()
@@ -36,7 +37,7 @@ def a_repository_is_mounted_and_a_restore_needs_a_new_stack():
             swarm.hawser("restore --from /mnt/old --lsn 0/3000060", refusal)
         swarm.status = FAILS
         swarm.hawser("restore --from /mnt/old --latest --cluster 00c0ffee --timeline 7",
-                     "the restore fails")
+                     "the restore failed")
         swarm.hawser("deploy")
         yield from map(str, {"HA_RESTORE_FROM": "/mnt/old", "HA_RESTORE_TO": "latest",
                              "HA_RESTORE_CLUSTER": "00c0ffee", "HA_RESTORE_TIMELINE": "7"}.items()
@@ -70,10 +71,11 @@ def a_saved_file_is_restored_on_machines_with_other_addresses():
         shutil.make_archive(f"{swarm.dir}/again", "tar", swarm.dir, "saved")
         for name in "plain", "twice", "again.tar", "saved", "short":
             swarm.hawser(f"restore --from {swarm.dir}/{name} --latest",
-                         "damaged" if name == "short" else "no manager", DOCKER_HOST="unix:///none")
+                         "damaged" if name == "short" else "not a Swarm manager",
+                         DOCKER_HOST="unix:///none")
         said += next(swarm.dir.glob("restored/settings-*")).read_text()
         yield from (f"no {wanted} in {said}" for wanted in (
-            "access rules and roles are in force", "HA_RESTORE_CLUSTER': '00c0ffee",
+            "applied the saved settings, access rules and roles", "HA_RESTORE_CLUSTER': '00c0ffee",
             "shop_ha_secret.2", "shop_pg_hba.conf_", "[tags 192.0.2.12]") if wanted not in said)
 
 
@@ -89,16 +91,16 @@ def a_cluster_is_set_back_beside_its_volumes():
     with rotations.deployed("HA_BACKUP=/mnt\nTZ=Europe/Madrid\n") as swarm:
         before = str(swarm.services())
         failing("_volumes", "failed")
-        swarm.hawser(restore, "node2 has no room")
+        swarm.hawser(restore, "node2 does not have enough disk space")
         failing("_restore", "rejected")
         swarm.hawser(restore, "nothing was stopped")
         failing("none", "")
-        swarm.hawser("restore --latest", "With --force it goes on")
+        swarm.hawser("restore --latest", "To continue, add --force")
         check(str(swarm.services()) == before, "a refusal has changed the stack")
         swarm.healthy_status = lambda: docker_model.Engine.healthy_status(swarm) | (
             RESTORED if swarm.services() and "restored" in volumes()[0] else {})
         said = swarm.hawser(restore)
-        check("14:30:00 CEST" in said and "roles are in force" in said and
+        check("14:30:00 CEST" in said and "applied the saved settings" in said and
               "HAWSER_VOLUME=hawser_database and HA_CLUSTER_ID=0123456789abcdef" in said, said)
         check(all("-restored-" in name for name in volumes()), volumes())
         check(restore_of(swarm).items() > {"HA_RESTORE_TO": "2026-07-01T14:30:00+02:00",

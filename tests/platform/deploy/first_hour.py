@@ -30,15 +30,16 @@ def an_application_gets_the_time_limits_of_the_manual():
 
 def init_refuses_other_answers_for_a_file_that_exists():
     for text, more, wanted in (
-            ("HA_BACKUP=/mnt/a\n", (), "has another HA_BACKUP, and is never overwritten"),
-            ("NOTIFY_SECRET=mine\n", (), "has another NOTIFY_SECRET"),
-            ("HA_FAILOVER=auto\n", ("--failover", "declared"), "has another HA_FAILOVER"),
+            ("HA_BACKUP=/mnt/a\n", (), "with a different HA_BACKUP, and init never overwrites it"),
+            ("NOTIFY_SECRET=mine\n", (), "with a different NOTIFY_SECRET"),
+            ("HA_FAILOVER=auto\n", ("--failover", "declared"), "with a different HA_FAILOVER"),
             ("", ("--failover", "manual"), "allowed: auto, declared"),
             ("", ("--notify", "ntfy.sh/hUsH"), "a URL, none, or a file of URLs")):
         status, said = hawser_on_a_swarm(RIGHT + text, *INIT, *more)
         if status != 1 or wanted not in said or "hUsH" in said:
             yield f"{text}{more}: {status}: {said}"
-    if "--backup: only for init" not in (said := hawser_on_a_swarm(RIGHT, "deploy", *INIT[1:3])[1]):
+    said = hawser_on_a_swarm(RIGHT, "deploy", *INIT[1:3])[1]
+    if "--backup is only an option of init" not in said:
         yield said
 
 

@@ -31,7 +31,7 @@ def the_shipped_file_gives_two_gateways_and_an_old_one_keeps_its_stack():
               "no fourth node is free")
         pgpool = deploy(swarm, f"{three}PGPOOL_DEPLOY_MODE=global\n")[0]["pgpool"]
         check(pgpool["Mode"] == {"Global": {}}, pgpool)
-        deploy(swarm, "PGPOOL_PORT=5432\n", refusal="PGPOOL_NETWORK_PORT gives it that port")
+        deploy(swarm, "PGPOOL_PORT=5432\n", refusal="set PGPOOL_NETWORK_PORT")
     return ()
 
 
@@ -46,10 +46,10 @@ def pgpool_gets_the_passwords_as_secrets():
         mounted = swarm.now()["pgpool"]
         check(mounted["roles/shop"] == "shop" and mounted["pcp_pass"] == "hawser_superadmin_pass"
               and mounted["pgpool_users"].startswith("hawser_pgpool_users_"), mounted)
-        check("so the gateways have that password" in said, said)
+        check("so the gateways have the superuser's password" in said, said)
         check("hUsH" not in f"{stack}{said}", "a password is shown")
         for purpose in ("pcp", "superuser"):
-            swarm.hawser(f"rotate {purpose}", "allowed: a separate one")
+            swarm.hawser(f"rotate {purpose}", "set PCP_PASS_SECRET to a separate Docker secret")
     return ()
 
 
@@ -70,7 +70,7 @@ def pgpool_gets_only_the_chosen_passwords():
             mounted = swarm.now()["pgpool"]
             check({"shop", "backup"} & set(mounted.values()) == wanted, mounted)
             check(("hawser_password_wiki" in mounted.values()) == ("SCRAM" not in text), mounted)
-            check(("gets all passwords" in said) == (not text), said)
+            check(("gets a copy of every password" in said) == (not text), said)
             names.append(mounted["pgpool_users"])
         deploy(swarm, both + "PGPOOL_ROLE_SECRETS=shp\n", refusal="shp is not in ROLE_SECRETS")
     with rotations.deployed() as swarm:
@@ -89,7 +89,7 @@ def more_sessions_than_the_servers_allow_are_refused():
         deploy(swarm, many, refusal="line 5: PGPOOL_NUM_INIT_CHILDREN=45: the gateways can open "
                                     "2 times 47 connections")
         deploy(swarm, f"{SHIPPED}PGPOOL_READ_SESSIONS=13\n",
-               refusal="PGPOOL_READ_SESSIONS=13 the gateways can open 2 times 47 connections, 94 ")
+               refusal="PGPOOL_READ_SESSIONS=13, the gateways can open 2 times 47 connections, 94 ")
         said = deploy(swarm, "PGPOOL_NUM_INIT_CHILDREN=100\nPGPOOL_LOAD_BALANCE=on\n")[1]
         check("note: PGPOOL_NUM_INIT_CHILDREN=100" in said and "lost updates" in said, said)
         said = swarm.hawser("check --gateway both", None)
@@ -126,7 +126,7 @@ def a_port_of_another_service_is_refused():
                 ("", "shop_db 5432 tcp host", "PORT_DATABASE=5432: the service shop_db publishes"),
                 ("PGPOOL_READ_PORT=9998\n", "web 9998 tcp ingress",
                  "PGPOOL_READ_PORT=9998: the service web publishes"),
-                ("PGPOOL_READ_PORT=9999\n", "", "PGPOOL_READ_PORT=9999: PGPOOL_PORT is the same"),
+                ("PGPOOL_READ_PORT=9999\n", "", "PGPOOL_READ_PORT=9999: PGPOOL_PORT uses the same"),
                 ("", "web 9998 tcp ingress", None),
                 ("", "dns 5432 udp ingress\nweb 54321 tcp ingress", None),
                 ("", "pinned 5432 tcp host node.hostname==x", None),

@@ -64,10 +64,10 @@ def a_node_without_the_new_content_stops_an_update_and_no_emergency():
     with deployed() as swarm:
         swarm.add_image("hawser-database", 2)
         lacks(swarm, "node2", "sha256|latest-")
-        swarm.hawser("deploy", "node2 lacks the image")
-        swarm.hawser("distribute", "node2 needs the image hawser-database, but SSH does not reach")
+        swarm.hawser("deploy", "node2 does not have the image")
+        swarm.hawser("distribute", "node2 needs the image hawser-database, but the SSH connection")
         swarm.status = swarm.healthy_status() | {"leader": None}
-        yield from says(swarm.hawser("check"), "keeps what it has", "no task restarts")
+        yield from says(swarm.hawser("check"), "keeps its current version", "no task restarts")
 
 
 def a_deployment_of_each_nodes_own_build_is_repeated_before_its_tasks_are_replaced():
@@ -76,7 +76,7 @@ def a_deployment_of_each_nodes_own_build_is_repeated_before_its_tasks_are_replac
         former_tasks = copy.deepcopy(swarm.state["tasks"])
         swarm.add_image("mine", 20)
         lacks(swarm, "node2", "sha256")
-        yield from says(swarm.hawser("deploy", HAWSER_DATABASE_IMAGE="mine"), "another image")
+        yield from says(swarm.hawser("deploy", HAWSER_DATABASE_IMAGE="mine"), "different images")
         swarm.state["tasks"] = former_tasks
         swarm.hawser("deploy", HAWSER_DATABASE_IMAGE="mine")
         check(swarm.task()["Image"] == "mine:latest", swarm.task())
@@ -85,21 +85,21 @@ def a_deployment_of_each_nodes_own_build_is_repeated_before_its_tasks_are_replac
 def a_manager_that_has_lost_an_image_or_missed_an_update_changes_none():
     with deployed() as swarm:
         old, new = runs(swarm), swarm.add_image("hawser-database", 2)
-        yield from says(swarm.hawser("distribute"), "node2 gets no copy of this directory")
+        yield from says(swarm.hawser("distribute"), "the deploy directory is not copied to node2")
         swarm.hawser("deploy")
         for name in "hawser-database", "hawser-pgpool":  # docker image prune -a
             swarm.tag(None, name)
         yield from says(swarm.hawser("deploy"), "no task restarts")
         swarm.state["images"].remove(new)
         swarm.tag(old, "hawser-database")
-        yield from says(swarm.hawser("deploy"), "has missed an update", "no task restarts")
+        yield from says(swarm.hawser("deploy"), "has an outdated copy", "no task restarts")
 
 
 def a_node_that_could_not_take_a_gateway_is_named():
     with deployed() as swarm:
         lacks(swarm, "node2", "pgpool")
         for words in "check", "deploy --wait":
-            yield from says(swarm.hawser(words), "note: node2 lacks the image hawser-pgpool")
+            yield from says(swarm.hawser(words), "note: node2 does not have the image hawser-pgpool")
 
 
 def an_update_takes_the_variables_and_their_files_from_the_swarm():
@@ -143,9 +143,9 @@ def an_update_names_an_own_image_and_refuses_damage_and_a_lost_extension():
                         "--target database --build-arg EXTENSIONS='postgresql-17-cron' -t mine .")
         swarm.write("env", MEMBERS)
         n_deployments = len(swarm.history)
-        swarm.hawser("update", "the new image lacks postgresql-17-cron")
+        swarm.hawser("update", "the new image does not contain postgresql-17-cron")
         (place / "hawser-pgpool.tar.gz").write_text("pgp")
-        swarm.hawser("update --force", "the release files are damaged")
+        swarm.hawser("update --force", "the release files do not match their checksums")
         check(len(swarm.history) == n_deployments, "it was deployed all the same")
 
 
@@ -155,7 +155,7 @@ def an_extension_for_another_major_is_not_called_lost():
             swarm.add_image(f"mine:{major}", day,
                             description=DESCRIPTION + EXTENSION.replace("17", major))
             said = swarm.hawser("deploy", HAWSER_DATABASE_IMAGE=f"mine:{major}")
-            if "image lacks" in said:
+            if "image does not contain" in said:
                 yield said
 
 
@@ -213,7 +213,8 @@ def a_restart_waits_for_a_standby_that_replays():
         swarm.status = swarm.healthy_status() | {"readiness": {"awaits_replay_of": "192.0.2.12"}}
         later = {"BASH_FUNC_sleep%%": "() { SECONDS=$((SECONDS + 20)); }"}
         check("replay" not in swarm.hawser("deploy", **later), "nothing restarts, and it waits")
-        yield from says(swarm.hawser("deploy", TZ="UTC", **later), "192.0.2.12 does not catch up")
+        yield from says(swarm.hawser("deploy", TZ="UTC", **later),
+                        "192.0.2.12 is behind in replaying WAL and is not catching up")
         healthy, looks = swarm.healthy_status(), itertools.count()
 
         def catching_up():
@@ -223,7 +224,7 @@ def a_restart_waits_for_a_standby_that_replays():
         swarm.status, swarm.healthy_status = None, catching_up
         said = swarm.hawser("deploy", TZ="GMT", **{
             "BASH_FUNC_sleep%%": "() { [ $1 != 1 ] || SECONDS=$((SECONDS + 100)); }"})
-        check("does not catch up" not in said and next(looks) > 20, f"a long replay: {said}")
+        check("is not catching up" not in said and next(looks) > 20, f"a long replay: {said}")
 
 
 def the_plan_names_networks_and_bounds():
@@ -231,7 +232,7 @@ def the_plan_names_networks_and_bounds():
         swarm.add_network("shop")
         said = swarm.hawser("check", HAWSER_NETWORKS="shop", HAWSER_MEMORY="1GB")
         yield from says(said, "HAWSER_NETWORKS: (none) -> shop", f"memory: (none) -> {1 << 30}")
-        check("other options" not in said, said)
+        check("options of the service" not in said, said)
 
 
 def init_writes_the_members_and_the_starting_settings():

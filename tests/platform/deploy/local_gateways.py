@@ -47,7 +47,7 @@ def init_gives_each_database_node_its_own_name():
         text = (swarm.dir / "env").read_text()
         check("PGPOOL_LOCAL=3\n" in text and "max_connections=350\n" in text, text)
         check("PGPOOL_REPLICAS=2\n" in text, "HAProxy, or PGPOOL_LOCAL=off, would get one gateway")
-        check("one name" not in swarm.hawser("deploy"), "a name is shared")
+        check("the same host name" not in swarm.hawser("deploy"), "a name is shared")
         host = "pg-{{slice .Node.ID 2 3}}.hawser-apps"
         spec = swarm.services()["pgpool"]["Spec"]
         check(swarm.task("pgpool")["Hostname"] == host and spec["Mode"] == {"Global": {}}
@@ -61,7 +61,7 @@ def init_gives_each_database_node_its_own_name():
         check(swarm.url().endswith(f"@{host}:5432/shop"), swarm.url())
         swarm.state["nodes"][2]["ID"] = "ddbd" + swarm.state["nodes"][2]["ID"][4:]
         said = swarm.hawser("check")
-        check("node2 and node3 one name" in said and "Set PGPOOL_LOCAL=4" in said
+        check("node2 and node3 the same host name" in said and "Set PGPOOL_LOCAL=4" in said
               and "no task restarts" in said, said)
     return ()
 
@@ -90,7 +90,7 @@ def an_existing_stack_moves_over_and_back_only_with_consent():
                                   ("off", "Replicated", "pgpool")):
             swarm.write("env", f"{members}{SMALL}PGPOOL_LOCAL={value}\n")
             swarm.hawser("deploy", "applications have no gateway")
-            swarm.hawser("rotate pooler --force", "First type")
+            swarm.hawser("rotate pooler --force", "First run")
             swarm.hawser("deploy --force")
             check(mode in swarm.services()["pgpool"]["Spec"]["Mode"], value)
             swarm.hawser("app add shop")

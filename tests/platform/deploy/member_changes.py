@@ -35,9 +35,9 @@ def a_removal_says_what_is_lost_and_a_script_goes_on():
             (listing(1, 2) + "WITNESS_IPS=192.0.2.14\n", stack_of(1, 2, 3), ["n3: a copy"]),
             (listing(1, 3), stack_of(1, 2, keeper=2), ["n2: it keeps 3 commits"]),
             (listing(1, 3), stack_of(1, 2), []),
-            (listing(1, 2), stack_of(1, 2, 3) | {"JSON": ""}, ["192.0.2.13 leaves, and it is"])):
+            (listing(1, 2), stack_of(1, 2, 3) | {"JSON": ""}, ["192.0.2.13 will be removed"])):
         got, said = hawser_on_a_swarm(text, "deploy", **stack)
-        lines = [x for x in said.splitlines() if "Lost with" in x or " leaves, " in x]
+        lines = [x for x in said.splitlines() if "Lost with" in x or " will be removed " in x]
         if (got != 0 or "is deployed" not in said or "Really" in said or len(lines) != len(wanted)
                 or any(w not in x for w, x in zip(wanted, lines))):
             yield f"{text}{wanted}: {got}: {lines}: {said[-600:]}"
@@ -81,7 +81,7 @@ def a_weaker_policy_asks_at_a_terminal_and_a_script_goes_on():
             yield f"{variable}: {got}"
     got, said = hawser_on_a_swarm(listing(1, 2), "deploy", **stack_of(1, 2), MEMBER="c1",
                                   ENV=listing(1, 2) + "HA_BACKUP=/b")
-    if got != 0 or "ends the backups" not in said or "is deployed" not in said:
+    if got != 0 or "stops backups" not in said or "is deployed" not in said:
         yield f"{got}: {said[-900:]}"
 
 
@@ -100,7 +100,8 @@ def a_new_list_founds_no_cluster_beside_silent_members():
                                          ((1, 2, 3), [1, 2, 3], (1, 2), "")):
         said = hawser_on_a_swarm(listing(*after), "check", "--print",
                                  **stack_of(*before, silent=silent, cluster_id=None))[1]
-        if f'hawser.HA_JOIN: "{joins}"' not in said or ("found none" in said) != bool(joins):
+        if (f'hawser.HA_JOIN: "{joins}"' not in said
+                or ("will not create one" in said) != bool(joins)):
             yield f"{before} to {after}, {silent} silent: {said[-600:]}"
 
 

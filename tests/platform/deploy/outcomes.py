@@ -51,7 +51,7 @@ def under_auto_a_primary_that_the_restarts_have_moved_stays_there():
 def distribute_fails_when_it_leaves_a_node_out():
     for nodes, status in ("node2", 1), ("", 0):
         got, said = hawser_on_a_swarm(TWO, "distribute", DOWN=nodes)
-        if got != status or ("got nothing: node2" in said) != bool(status):
+        if got != status or ("because they are down: node2" in said) != bool(status):
             yield f"{nodes}: {got}: {said}"
 
 
@@ -68,7 +68,7 @@ def a_stack_that_swarm_does_not_describe_is_not_taken_for_a_new_one():
                                   ("tasks", ["check"], (1, True, False)),
                                   ("tasks", ["deploy", "--force"], (0, True, True))):
         got, said = hawser_on_a_swarm(TWO, *words, **RUNNING, JSON=cluster(1), SILENT=silent)
-        if (got, "Swarm does not describe" in said, "planned:" in said) != wanted:
+        if (got, "could not be read from Swarm" in said, "planned:" in said) != wanted:
             yield f"{silent}, {words}: {got}: {said[-900:]}"
 
 
@@ -76,18 +76,19 @@ def members_restart_with_a_warning_when_no_agent_answers():
     """The deployment may be what brings the cluster back."""
     for status in "", cluster(1):
         got, said = hawser_on_a_swarm(TWO + "TZ=UTC", "deploy", **RUNNING, JSON=status)
-        if got != 0 or ("no agent answers, so" in said) == bool(status):
+        if got != 0 or ("no agent responds, so" in said) == bool(status):
             yield f"{status}: {got}: {said[-900:]}"
 
 
 def a_primary_that_stays_another_is_a_failure():
     for line, status, wanted, switches in (
-            ("HA_DECLARATION=6", cluster(2), "the cluster has recorded 7", False),
-            ("", cluster(2), "to keep it there, set PRIMARY_IP=192.0.2.12 and", True),
-            ("", cluster(2, silent=1), "not the primary: it does not answer", False),
+            ("HA_DECLARATION=6", cluster(2), "the cluster already has the higher number 7", False),
+            ("", cluster(2), "to keep it as the primary, set PRIMARY_IP=192.0.2.12 and", True),
+            ("", cluster(2, silent=1), "not the primary: its agent does not respond", False),
             ("", cluster(2, is_paused=True), "not the primary: the cluster is paused", False),
-            ("", cluster(None), "a repeated file starts no failover", False),
-            ("", cluster(None, at_risk_bytes=0), "not the primary: it may lack commits", False)):
+            ("", cluster(None), "an unchanged file does not start a failover", False),
+            ("", cluster(None, at_risk_bytes=0), "not the primary: it might not have all commits",
+             False)):
         # Each pause of the script puts its clock forward.
         got, said = hawser_on_a_swarm(TWO + line, "deploy", **RUNNING, JSON=status, AFTER=status,
                                       ARGS="declare 192.0.2.12",
@@ -100,7 +101,7 @@ def a_cluster_that_may_take_hours_to_begin_is_not_waited_for():
     for more in {"site": {"role": "standby"}}, {"holder": "192.0.2.11", "reign": {"reign": 1}}:
         got, said = hawser_on_a_swarm(TWO, "deploy", AFTER=cluster(
             None, declaration={"primary": "192.0.2.11"}, **more))
-        if got != 0 or "does not serve yet" not in said:
+        if got != 0 or "does not accept connections yet" not in said:
             yield f"{more}: {got}: {said[-900:]}"
 
 
@@ -117,7 +118,7 @@ def the_status_names_the_edit_that_keeps_a_moved_primary():
     for settings, edit in ((TWO, "PRIMARY_IP=192.0.2.12 and REPLICAS_IP=192.0.2.11"),
                            (TWO + "POSTGRES_PRIMARY_NODE=node1\n", "POSTGRES_PRIMARY_NODE=node2")):
         got, said = hawser_on_a_swarm(settings, "status", **RUNNING, JSON=status)
-        if got != 0 or f"set {edit} there, and deploy." not in said:
+        if got != 0 or f"set {edit} there, then deploy." not in said:
             yield f"{edit}: {got}: {said}"
 
 
@@ -141,17 +142,18 @@ def a_question_to_a_lost_leader_is_repeated_aloud():
 def what_a_node_lacks_stops_only_what_is_new():
     image, ipvs = 'Rejected|node2|"No such image: x"', 'Failed|node2|"task: non-zero exit (96)"'
     for answer, words, stack, status, wanted in (
-            (image, "deploy", {}, 1, "node2 lacks the image hawser-database"),
-            ('Rejected|node2|"in any words"', "check", {}, 1, "node2 lacks the image"),
+            (image, "deploy", {}, 1, "node2 does not have the image hawser-database"),
+            ('Rejected|node2|"in any words"', "check", {}, 1, "node2 does not have the image"),
             (image, "check --ssh-user ann", {}, 1, "ssh-copy-id ann@192.0.2.12"),
-            (image, "check", RUNNING, 0, "note: node2 lacks the image"),
-            (image, "deploy", RUNNING | {"IMAGE": "older"}, 1, "node2 lacks the image"),
-            (image.replace("2", "3"), "deploy", {}, 0, "note: node3 lacks the image"),
+            (image, "check", RUNNING, 0, "note: node2 does not have the image"),
+            (image, "deploy", RUNNING | {"IMAGE": "older"}, 1, "node2 does not have the image"),
+            (image.replace("2", "3"), "deploy", {}, 0, "note: node3 does not have the image"),
             (ipvs, "check", {}, 1, "PGPOOL_PUBLISH_MODE=host PGPOOL_ENDPOINT_MODE=dnsrr"),
             (ipvs, "deploy", {}, 0, "note: node2 has no IPVS"),
             (ipvs, "check", RUNNING, 0, "note: node2 has no IPVS"),
-            (ipvs.replace("96", "66"), "deploy", {}, 1, "=7420: that port is taken on node2"),
-            (ipvs.replace("96", "127"), "check", {}, 0, "node2 is not checked")):
+            (ipvs.replace("96", "66"), "deploy", {}, 1,
+             "=7420: this port is already in use on node2"),
+            (ipvs.replace("96", "127"), "check", {}, 0, "could not check whether node2")):
         got, said = hawser_on_a_swarm(TWO, *words.split(), **stack, PROBED=answer, DEPLOYED="out!")
         if got != status or wanted not in said or (status and "out!" in said):
             yield f"{answer}, {words}: {got}: {said[-900:]}"

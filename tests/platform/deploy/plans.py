@@ -183,7 +183,7 @@ def no_member_is_stopped_while_another_cannot_start():
             (Swarm(), change, None),
             (Swarm().history(3, "shutdown", "starting"), change, None),
             (Swarm().history(3, "shutdown", "failed", "starting"), change, None),
-            (rejecting(), change, "n3 does not run: Swarm rejects its task: No such image: db"),
+            (rejecting(), change, "n3 is not running: Swarm rejects its task: No such image: db"),
             (rejecting(), {}, None),
             (rejecting(), {"IMAGE": "cure"}, None),
             (rejecting(), change | {"head": ""}, None),
@@ -197,8 +197,8 @@ def no_member_is_stopped_while_another_cannot_start():
             (drained(), change, "availability is drain"),
             (drained(n=5), change, None),
             (drained(n=5).node(4, "Status", State="down"), change, "the node is down"),
-            (Swarm().node(3, "Spec", Labels={"database": "false"}), change, "label database"),
-            (Swarm(), change | {"answering": " ".join(IPS[:2])}, "its agent does not answer")):
+            (Swarm().node(3, "Spec", Labels={"database": "false"}), change, "label 'database'"),
+            (Swarm(), change | {"answering": " ".join(IPS[:2])}, "its agent does not respond")):
         got = swarm.plan(**variables).get("danger")
         if bool(got) != bool(wanted) or (wanted and wanted not in got[0]):
             yield f"{wanted}, {variables}: {got}"
@@ -232,16 +232,16 @@ def what_does_not_run_has_swarms_cause():
 
     for swarm, kind, wanted in (
             (Swarm(), None, ""),
-            (rejecting(), "blocked", "the database on n3 does not run: Swarm rejects its task: No"),
+            (rejecting(), "blocked", "the database on n3 is not running: Swarm rejects its task"),
             (drained(), "blocked", "docker node update --availability active n3"),
             (Swarm().node(3, "Status", State="down"), "lost", "the node is down"),
             (Swarm().history(3, "rejected", "starting"), "coming", "is starting"),
-            (after("running"), "coming", "the task before it is still stopping"),
+            (after("running"), "coming", "its previous task is still stopping"),
             (after("shutdown"), "blocked", "its task is pending: port already in use"),
-            (pending(Swarm()), "blocked", "pgpool does not run: its task is pending: no suitable"),
+            (pending(Swarm()), "blocked", "pgpool is not running: its task is pending: no suitable"),
             (pending(Swarm().node(3, "Status", State="down")), "lost", "no suitable node"),
             (Swarm().history(2, "rejected", "ready", error="bind source", service="pgpool"),
-             "blocked", "a gateway pgpool on n2 does not run: Swarm rejects its task: bind")):
+             "blocked", "a gateway pgpool on n2 is not running: Swarm rejects its task: bind")):
         got = swarm.judged()
         if ({*got} & {"blocked", "lost", "coming"} != {kind} - {None}
                 or wanted not in "".join(got.get("warning", ""))):

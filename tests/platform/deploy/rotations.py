@@ -66,16 +66,16 @@ def a_rotation_is_safe_at_each_step_and_goes_on_after_any():
         check(set(first["pgpool"]) == {"pooler_secret", "pcp_pass"}
               and set(first["declare"]) == {"operator_secret"}
               and "superadmin_pass" not in first["witness"], f"too many secrets: {first}")
-        swarm.hawser("rotate pool", "no such secret; allowed: superuser replication")
+        swarm.hawser("rotate pool", "unknown secret. Choose one of: superuser replication")
         swarm.update_state = "paused"
         swarm.hawser("rotate pooler", "Swarm has paused the update")
         swarm.update_state = "completed"
-        swarm.hawser("rotate cluster", "another rotation is under way")
+        swarm.hawser("rotate cluster", "another rotation is in progress")
         swarm.hawser("rotate pooler --step")
         half = swarm.now()
         swarm.hawser("deploy")
         check(swarm.now() == half, "a deployment disturbs the rotation")
-        swarm.hawser("rotate pooler --undo", "is in use already")
+        swarm.hawser("rotate pooler --undo", "is already in use")
         swarm.hawser("rotate pooler")
         yield from faults_of_order(list(swarm.states()))
         swarm.remove_stack()
@@ -112,7 +112,7 @@ def the_image_that_swarm_would_pull_is_the_one_that_is_checked():
         swarm.hawser("check --resolve-image never")
         before = list(swarm.states())
         for words in ("deploy", "rotate pooler"):
-            swarm.hawser(words, "the data are of PostgreSQL 17, which this image lacks")
+            swarm.hawser(words, "your data needs PostgreSQL 17, which this image does not contain")
         if list(swarm.states()) != before:
             yield "it was deployed all the same"
 
@@ -121,7 +121,7 @@ def a_secret_of_two_sites_is_rotated_in_single_steps_to_a_given_value():
     with deployed() as swarm:
         with open(f"{swarm.dir}/env", "a", encoding="ascii") as f:
             f.write("HA_OTHER_SITE=198.51.100.11\n")
-        swarm.hawser("rotate pooler", "--from FILE, at both sites")
+        swarm.hawser("rotate pooler", "--from FILE at both sites")
         swarm.hawser(f"rotate pooler --from {swarm.dir}/env")
         if swarm.now()["database"]["pooler_secret"] != OLD:
             yield "the new secret is used before the other site accepts it"
@@ -135,7 +135,7 @@ def a_site_with_its_own_certificates_rotates_its_cluster_secret_alone():
         with open(f"{swarm.dir}/env", "a", encoding="ascii") as f:
             f.write("HA_OTHER_SITE=198.51.100.11\n")
             f.flush()
-            swarm.hawser("rotate cluster", "--from FILE, at both sites")
+            swarm.hawser("rotate cluster", "--from FILE at both sites")
             f.write("HA_TLS_DIR=/etc/hawser/tls\n")
         swarm.hawser("rotate cluster")
         if "hawser_rotation" in map(docker_model.name_of, swarm.state["configs"]):
@@ -145,7 +145,7 @@ def a_site_with_its_own_certificates_rotates_its_cluster_secret_alone():
 def an_expelled_member_holds_up_no_rotation():
     with deployed() as swarm:
         swarm.state["nodes"].pop(1)
-        swarm.hawser("rotate cluster", "192.0.2.12 is no node")
+        swarm.hawser("rotate cluster", "192.0.2.12 is not the address of a database node")
         swarm.status = swarm.healthy_status() | {"expelled": ["192.0.2.12"]}
         swarm.status["members"].pop(1)
         if "writes wait during each restart" not in (said := swarm.hawser("rotate cluster")):

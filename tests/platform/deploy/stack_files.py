@@ -2,8 +2,8 @@
 
 Goal:   nothing that a person writes into hawser.env is without effect and without a word.
 Method: deploy/hawser itself with small files, and the hadeploy of the build. A model answers
-        Docker's client; where the nodes do not count, what is right comes as far as "no
-        manager of a Swarm". What the agent and the gateway know is read from their sources. No
+        Docker's client; where the nodes do not count, what is right comes as far as "not a
+        Swarm manager". What the agent and the gateway know is read from their sources. No
         engine, no network, a few seconds.
 """
 import glob
@@ -17,7 +17,7 @@ from harness import ROOT
 from situations import hawser_on_a_swarm, printed
 
 RIGHT = "PRIMARY_IP=192.0.2.11\n"
-PASSED = "this engine is no manager of a Swarm"
+PASSED = "this machine is not a Swarm manager"
 # What makes the declaration, and what whoever leads Raft goes by: a witness must have them too.
 OF_ALL_AGENTS = {"PRIMARY_IP", "REPLICAS_IP", "WITNESS_IPS", "READER_IPS",
                  "HA_FAILOVER", "HA_LEASE_MS",
@@ -83,7 +83,7 @@ def files_become_configs_that_are_named_by_their_content():
         if len(seen) != 2:
             yield f"two contents have the names {seen}"
         said = hawser_on_a_swarm(text, NO_SECRETS="backup")[1]
-        if "ROLE_SECRETS: no such secret: backup" not in said:
+        if "ROLE_SECRETS: the Docker secret backup does not exist" not in said:
             yield f"a missing secret: {said}"
     if "allowed: names of Docker secrets" not in (said := hawser(RIGHT + "ROLE_SECRETS=../x")[1]):
         yield f"a path as a secret's name: {said}"
@@ -107,7 +107,7 @@ def the_clients_ca_is_a_certificate_that_postgresql_can_read():
             with open(f"{place}/{name}", "w", encoding="ascii") as f:
                 f.write(text)
             said = hawser(f"{RIGHT}CLIENT_CA_FILE={f.name}\n")[1]
-            if "has a private key, or no certificate" not in said:
+            if "contains a private key, or no certificate" not in said:
                 yield f"{name}: {said}"
         said = printed(f"{RIGHT}CLIENT_CA_FILE={place}/ca\n")
     if "target: /run/configs/client-ca.crt mode: 292" not in said:
@@ -150,30 +150,30 @@ def mounts_stand_as_docker_service_update_writes_them():
 
 
 WRONG = (
-    ("HA_FAILOVR=auto", "line 2: HA_FAILOVR: no such variable; is HA_FAILOVER meant?"),
-    ("POSTGRESQL_CONFIG=a=1", "no such variable; is POSTGRESQL_CONF meant?"),
-    ("LD_PRELOAD=/x.so", "line 2: LD_PRELOAD: no such variable; allowed: "),
+    ("HA_FAILOVR=auto", "line 2: HA_FAILOVR: unknown variable. Did you mean HA_FAILOVER?"),
+    ("POSTGRESQL_CONFIG=a=1", "unknown variable. Did you mean POSTGRESQL_CONF?"),
+    ("LD_PRELOAD=/x.so", "line 2: LD_PRELOAD: unknown variable. The example hawser.env"),
     ("PRIMARY_IP=192.0.2.12", "line 2: PRIMARY_IP is already set in line 1"),
     ("HA_PRIORITY=200", "line 2: HA_PRIORITY: the stack does not support it; it is for a single"),
     ("POSTGRES_PASSWORD=hUsH", "its name in SUPERADMIN_PASS_SECRET"),
     ('HA_SYNC="hUsH', "line 2: HA_SYNC: the quote is not closed"),
-    ("BASH_ENV=/x.sh", "line 2: BASH_ENV: no such variable"),
-    ("DOCKER_HOST=tcp://192.0.2.66", "line 2: DOCKER_HOST: no such variable"),
-    ("scratch=/nowhere", "line 2: scratch: no such variable"),
+    ("BASH_ENV=/x.sh", "line 2: BASH_ENV: unknown variable"),
+    ("DOCKER_HOST=tcp://192.0.2.66", "line 2: DOCKER_HOST: unknown variable"),
+    ("scratch=/nowhere", "line 2: scratch: unknown variable"),
     ("HA_POOLER_SECRET=hUsH", "its name in POOLER_SECRET"),
-    ("POOLER_SECRET=hUsH --mount x", "POOLER_SECRET: not the name of a Docker secret"),
+    ("POOLER_SECRET=hUsH --mount x", "POOLER_SECRET: the value must be the name of a Docker"),
     ("HA_SYNC on", "line 2: allowed: NAME=value"),
     ('AWS_KEY="hUsH$1"', "line 2: AWS_KEY: a shell would replace"),
-    ("ha_sync=on", "ha_sync: no such variable; is HA_SYNC meant?"),
+    ("ha_sync=on", "ha_sync: unknown variable. Did you mean HA_SYNC?"),
     ("HA_BACKUP_DRILL_SQL=SELECT 5 # 3", "line 2: HA_BACKUP_DRILL_SQL: the # may begin a comment"),
-    ("PGPOOL_PORT=99999", "PGPOOL_PORT=99999: no port; allowed: 1 to 65535"),
-    ("HA_PEER_PORT=5432", "HA_PEER_PORT=5432: PORT_DATABASE is the same"),
+    ("PGPOOL_PORT=99999", "PGPOOL_PORT=99999: the value must be a port number from 1 to 65535"),
+    ("HA_PEER_PORT=5432", "HA_PEER_PORT=5432: PORT_DATABASE uses the same port"),
     ("PGPOOL_PUBLISH_MODE=hst", "PGPOOL_PUBLISH_MODE=hst: allowed: ingress, host"),
     ("PGPOOL_DEPLOY_MODE=globl", "PGPOOL_DEPLOY_MODE=globl: allowed: replicated, global"),
     ("PGDATA=/data", "PGDATA=/data: not in the volume"),
     ("PGDATA=/var/lib/postgresql", "PGDATA=/var/lib/postgresql: not in the volume"),
     ("STACK=Big Name", "STACK=Big Name: allowed: a-z"),
-    ("PGPOOL_ENDPOINT_MODE=dnsrr", "PGPOOL_ENDPOINT_MODE=dnsrr: Swarm's mesh needs vip"))
+    ("PGPOOL_ENDPOINT_MODE=dnsrr", "PGPOOL_ENDPOINT_MODE=dnsrr: Swarm's routing mesh needs"))
 
 
 def what_is_wrong_in_hawser_env_is_refused_by_name():
@@ -206,7 +206,7 @@ def the_callers_environment_wins_with_a_note():
     said = hawser(RIGHT + "HA_SYNC=on\n", HA_SYNC="off", HA_SYNCC="on", PGDATA=data)[1]
     for wanted in ("note: HA_SYNC=off in the environment takes precedence over line 2 of ", PASSED,
                    f"note: PGDATA={data} comes from the environment; ",
-                   "note: in the environment, HA_SYNCC: no such variable; is HA_SYNC meant?"):
+                   "note: in the environment, HA_SYNCC: unknown variable. Did you mean HA_SYNC?"):
         if wanted not in said:
             yield f"{wanted!r} is not in {said}"
 
@@ -214,14 +214,14 @@ def the_callers_environment_wins_with_a_note():
 def an_env_py_is_read_and_not_run():
     rows = (("POSTGRES_PRIMARY_NODE = 'n1'  # the boss\nFQDN='x'\nDATASHARE = f(1)\n"
              "PORT_DATABASE=5433\n", PASSED),
-            ("POSTGRES_PRIMARY_NOD = 'n1'\n", "line 1: POSTGRES_PRIMARY_NOD: is POSTGRES_PRIM"),
+            ("POSTGRES_PRIMARY_NOD = 'n1'\n", "line 1: POSTGRES_PRIMARY_NOD: did you mean POST"),
             ("STACK='a'\nPOSTGRES_PRIMARY_NODE='n1'\nSTACK='b'\n", "line 3: STACK is already set"),
-            ("POSTGRES_PRIMARY_NODE='n1'\nHA_SYNC='on'\n", "line 2: HA_SYNC: not read there"),
+            ("POSTGRES_PRIMARY_NODE='n1'\nHA_SYNC='on'\n", "line 2: HA_SYNC: this variable is ignored"),
             ("POSTGRES_PRIMARY_NODE=node()\n", "_PRIMARY_NODE: the file is parsed, not executed"),
             ("POSTGRES_PRIMARY_NODE='n1'\nSTACK: str = 'a'\n", "line 2: STACK: the file is parsed"),
             ("POSTGRES_PRIMARY_NODE='n1'\nPORT_DATABASE='5434'\n",
              "line 2: PORT_DATABASE is 5434 here, and 5433 in line 2 of /"),
-            ("STACK='a'\n", "no POSTGRES_PRIMARY_NODE = '...' in it"))
+            ("STACK='a'\n", "has no line POSTGRES_PRIMARY_NODE = '...'"))
     rows += tuple(("POSTGRES_PRIMARY_NODE='n1'\n" + text, wanted) for text, wanted in (
         ('"""\nPORT_DATABASE=1\n"""\nA = dict(\n  PORT_DATABASE=1)  # it\'s\nB="#;\\""\n'
          "if STACK_X == 1:\n  C = STACK\n\nPORT_DATABASE = \\\n '5433';\n", PASSED),
@@ -230,17 +230,17 @@ def an_env_py_is_read_and_not_run():
         ("if False: STACK='old'\n", "line 2: STACK: the file is parsed"),
         ("A = STACK = 'a'\n", "line 2: STACK: the file is parsed"),
         ("A = 'a'\nSTACK = A\n", "line 3: STACK: the file is parsed"),
-        ("\xa0STACK='inv'\n", "line 2: Python takes no typographic"),
+        ("\xa0STACK='inv'\n", "line 2: Python does not accept a typographic"),
         ('"""\nSTACK="a"\n', "line 2: the quotes are not closed")))
     for text, wanted in rows:
         with tempfile.NamedTemporaryFile("w", suffix=".py", encoding="utf-8") as f:
             f.write(text)
             f.flush()
             said = hawser(RIGHT + "PORT_DATABASE=5433\n", "check", "--env-py", f.name)[1]
-        goes_on = re.search(f"{PASSED}|already set|not read there|is [0-9]+ here", wanted)
+        goes_on = re.search(f"{PASSED}|already set|is ignored|is [0-9]+ here", wanted)
         if wanted not in said or (PASSED in said) != bool(goes_on):
             yield f"{text!r}: {said}"
-    if "too big; allowed: 1 MB" not in (said := hawser(RIGHT, "check", "--env-py", "/dev/zero")[1]):
+    if "the limit is 1 MB" not in (said := hawser(RIGHT, "check", "--env-py", "/dev/zero")[1]):
         yield f"a file without an end: {said}"
 
 
@@ -252,9 +252,11 @@ def files_are_read_as_people_save_them():
         yield f"{got}: {said[:900]}"
     for value, is_told in (("${STACK}_db", True), ("'${STACK}_db'", False), ("a # $B", False)):
         said = hawser(f"{RIGHT}POSTGRES_DB={value}\n")[1]
-        if ("line 2: POSTGRES_DB: nothing is expanded" in said) != is_told or PASSED not in said:
+        if (("line 2: POSTGRES_DB: variables are not expanded" in said) != is_told
+                or PASSED not in said):
             yield f"{value}: {said}"
-    if "deploy: a directory" not in (said := hawser(RIGHT, "check", "--env-py", "deploy")[1]):
+    said = hawser(RIGHT, "check", "--env-py", "deploy")[1]
+    if "deploy: this is a directory" not in said:
         yield said
     if "line 1: UTF-16" not in (said := hawser(RIGHT.encode("utf-16"))[1]) or PASSED in said:
         yield said
@@ -269,7 +271,7 @@ def the_image_of_the_last_release_has_no_reader():
     running = {"SERVICES": "shop_database", "SETTINGS": "PRIMARY_IP=192.0.2.12\n", "NEWEST": ""}
     for text, verb, environment, status, wanted in (
             (RIGHT, "deploy", {}, 0, " former sh -c"),
-            (RIGHT, "deploy", {"NEWEST": ""}, 1, "no other one to read"),
+            (RIGHT, "deploy", {"NEWEST": ""}, 1, "needs a database image of its own release"),
             (RIGHT, "status", {"NEWEST": ""}, 0, "HA_URL=http://192.0.2.11:8008 "),
             ("POSTGRES_PRIMARY_NODE=node2", "status", running, 0, "HA_URL=http://192.0.2.12:8008 "),
             (RIGHT, "logs", {"NEWEST": ""}, 0, "--tail 200 shop_database")):
@@ -279,12 +281,14 @@ def the_image_of_the_last_release_has_no_reader():
 
 
 ON_A_SWARM = (
-    ("PRIMARY_IP=192.0.2.11,192.0.2.12", "PRIMARY_IP=192.0.2.11,192.0.2.12: allowed: one address"),
+    ("PRIMARY_IP=192.0.2.11,192.0.2.12",
+     "PRIMARY_IP=192.0.2.11,192.0.2.12: the value must be one address"),
     ("PRIMARY_IP=10.0.0.1\nPOSTGRES_PRIMARY_NODE=node2", "its address 192.0.2.12 is not in"),
-    ("PRIMARY_IP=192.0.2.10", "192.0.2.10 is no node that runs a database"),
-    ("POSTGRES_PRIMARY_NODE=node9", "node9: no node of this Swarm; allowed: node1 node2"),
+    ("PRIMARY_IP=192.0.2.10", "192.0.2.10 is not the address of a database node"),
+    ("POSTGRES_PRIMARY_NODE=node9",
+     "node9: this is not a node of this Swarm. Choose one of: node1 node2"),
     ("POSTGRES_PRIMARY_NODE=node2", "primary 192.0.2.12, replicas 192.0.2.11,192.0.2.13, "),
-    ("POSTGRES_PRIMARY_NODE=node2\nWITNESS_IPS=192.0.2.14", "runs no witness"))
+    ("POSTGRES_PRIMARY_NODE=node2\nWITNESS_IPS=192.0.2.14", "does not run a witness"))
 
 
 def the_members_are_nodes_of_the_swarm():
@@ -310,7 +314,7 @@ def the_state_is_told_whoever_is_lost():
 
 def a_file_that_would_move_the_primary_is_drift():
     text = RIGHT + "REPLICAS_IP=192.0.2.12,192.0.2.13\n"
-    advice = "set PRIMARY_IP=192.0.2.12 and REPLICAS_IP=192.0.2.11,192.0.2.13 there, and deploy."
+    advice = "set PRIMARY_IP=192.0.2.12 and REPLICAS_IP=192.0.2.11,192.0.2.13 there, then deploy."
     for leader, wanted, unwanted in (("11", "Ready", "Warning"),
                                      ("12", advice, "PRIMARY_IP=192.0.2.11")):
         status = "Ready\n"
@@ -337,7 +341,7 @@ def agents_are_asked_as_they_demand():
     for text, words, member, wanted in (
             ("HA_HTTP_TLS=required\n", "status", "", "HA_URL=https://192.0.2.11:8008"),
             (strict, "status", "c1\nc2", "c1 hactl status"),
-            (strict, "status", "", "no member runs on this node"),
+            (strict, "status", "", "no Hawser container that has one is running on this node"),
             (strict, "deploy", "c1", "c1 hactl declare 192.0.2.11 --number 0 --wait"),
             (strict, "declare node1", "c1", "c1 hactl declare 192.0.2.11 --force --wait")):
         said = hawser_on_a_swarm(RIGHT + text, *words.split(), MEMBER=member)[1]
@@ -366,20 +370,20 @@ OF_ANOTHER_VERSION = (
     ({"SILENT": "services$"}, 1, "The swarm does not have a leader", "is valid"),
     ({"SILENT": "services/"}, 1, "The swarm does not have a leader", "is valid"),
     ({"LEVEL": ""}, 0,
-     "an older deploy/hawser deployed hawser_database hawser_pgpool;", "newer"),
+     "older deploy/hawser, and a deployment updates them: hawser_database hawser_pgpool\n", "newer"),
     ({"LEVEL": "", "ENV": RIGHT}, 1,
-     "these services are not Hawser's: hawser_database hawser_pgpool; nothing was", "older"),
+     "which are not Hawser's: hawser_database hawser_pgpool. Nothing was", "older"),
     ({"SERVICES": "hawser_database\nhawser_backup\n"}, 0,
-     "hawser_backup is not known to these files and stays as it is", "hawser_database is not"),
+     "hawser_backup is not in these stack files, and is left unchanged", "hawser_database is not"),
     ({"ENV": "HA_SYNC=on\nHA_OF_OLD=1\nHA_HBA_FILE=/x\nTZ=UTC\n"}, 0,
-     "hawser_database has settings that these files do not know, and a deployment ends them: "
+     "hawser_database has settings that are not in these stack files, so a deployment removes them: "
      "HA_OF_OLD\n", "them: HA_SYNC"),
     ({"VOLUME": "hawser_data /var/lib/postgresql/data"}, 1,
-     "keeps its data in the volume hawser_data, these files in hawser_database", "is valid"),
+     "in the volume hawser_data, but your settings specify the volume hawser_database", "is valid"),
     ({"SECRETS": "ha_secret old_secret\n"}, 0,
-     "hawser_database gets the secret hawser_ha_secret instead of old_secret", "no such secret"),
+     "hawser_database gets the secret hawser_ha_secret instead of old_secret", "does not exist"),
     ({"SECRETS": "ha_secret old_secret\n", "NO_SECRETS": "hawser_ha_secret"}, 1,
-     "runs with old_secret; allowed: CLUSTER_SECRET=old_secret in ", "create the missing ones"))
+     "uses old_secret. Set CLUSTER_SECRET=old_secret in ", "To create them with random values"))
 
 
 def a_stack_of_another_version_is_refused_or_told_about():
@@ -388,7 +392,8 @@ def a_stack_of_another_version_is_refused_or_told_about():
         if got != status or wanted not in said or unwanted in said:
             yield f"{changes}: {got}: {said}"
     got, said = hawser_on_a_swarm(RIGHT, "check", "--replace", **THERE, LEVEL="", ENV=RIGHT)
-    if got != 0 or "a deployment replaces hawser_database hawser_pgpool" not in said:
+    if got != 0 or ("a deployment replaces these services, which are not Hawser's: "
+                    "hawser_database hawser_pgpool") not in said:
         yield f"--replace: {got}: {said}"
     for words in (["deploy"], ["declare", "node2"], ["secrets"]):
         got, said = hawser_on_a_swarm(RIGHT, *words, **THERE | {"LEVEL": "3"})
@@ -450,10 +455,10 @@ def labels_of_nodes_reach_the_check_and_the_job_alone():
              "node1 database.dc=a=b\n", 0,
              "labels: 192.0.2.11/dc=a=b 192.0.2.12/upstream=192.0.2.11."),
             ("node1 zone=a\n", 0, "labels: none."),
-            ("node3 database.dc=a\n", 0, "node3 is no member: its label database.dc=a is not"),
-            ("node2 database.upstream=node9\n", 1, "database.upstream=node9: no node of this"),
-            ("node2 database.dc=a b\n", 1, "database.dc=a b: allowed: a value, without spaces"),
-            ("node2 database.nofailover=\n", 1, "database.nofailover=: allowed: a value")):
+            ("node3 database.dc=a\n", 0, "so its label database.dc=a is ignored"),
+            ("node2 database.upstream=node9\n", 1, "database.upstream=node9: the value is not"),
+            ("node2 database.dc=a b\n", 1, "database.dc=a b: the label needs a value without"),
+            ("node2 database.nofailover=\n", 1, "database.nofailover=: the label needs a value")):
         got, said = hawser_on_a_swarm(text, LABELS=labels)
         if got != status or wanted not in said:
             yield f"{labels}: {got}: {said[-600:]}"
@@ -474,9 +479,10 @@ def an_upgrade_is_asked_for_in_a_members_container():
     said = hawser_on_a_swarm(RIGHT, "upgrade", "--finish", MEMBER="c1", **THERE)[1]
     if "hactl upgrade --finish" not in said or "next, set HAWSER_DATABASE_IMAGE" not in said:
         yield f"upgrade --finish: {said}"
-    if "no member runs on this node" not in (said := hawser_on_a_swarm(RIGHT, "upgrade")[1]):
+    said = hawser_on_a_swarm(RIGHT, "upgrade")[1]
+    if "no database or witness is running on this node" not in said:
         yield f"without a member: {said}"
-    if "option of upgrade alone" not in (said := hawser(RIGHT, "deploy", "--check")[1]):
+    if "only an option of upgrade" not in (said := hawser(RIGHT, "deploy", "--check")[1]):
         yield f"deploy --check would deploy: {said}"
 
 
