@@ -42,8 +42,9 @@ def test_the_commands_to_try_work_in_a_fresh_clone(place):
     finally:
         labs.run("./demo", "down", cwd=tree, env=env, check=False)
     place.note(said["./demo tour"])
-    assert re.search("takes over by itself.*is declared", said["./demo tour"], re.S)
-    assert said["./demo tour"].splitlines()[-1] == "all held"
+    assert re.search("takes over automatically.*is made the primary", said["./demo tour"], re.S)
+    assert said["./demo tour"].splitlines()[-1] == "all checks passed"
     # On a busy machine the status may rightly warn of a late renewal.
-    for warning in ("was deployed as the primary", "Only one Pgpool-II", "the cluster's history"):
+    for warning in ("specifies this member as the primary", "Only one Pgpool-II",
+                    "the cluster's history", "that the cluster does not have"):
         assert warning not in said["./demo tour"]

@@ -99,7 +99,8 @@ def a_node_that_could_not_take_a_gateway_is_named():
     with deployed() as swarm:
         lacks(swarm, "node2", "pgpool")
         for words in "check", "deploy --wait":
-            yield from says(swarm.hawser(words), "note: node2 does not have the image hawser-pgpool")
+            yield from says(swarm.hawser(words),
+                            "note: node2 does not have the image hawser-pgpool")
 
 
 def an_update_takes_the_variables_and_their_files_from_the_swarm():

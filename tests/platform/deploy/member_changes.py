@@ -5,6 +5,16 @@ import os
 from harness import only_full
 from stack_files import THERE, hawser_on_a_swarm
 
+NO_FAILOVER = "n3, failover will not be possible"
+
+
+def saved_commits(node):
+    return f"n{node}, you lose the commits that it saved after a failover: it keeps 3 commits"
+
+
+def copies_left(node, n):
+    return f"n{node}, the number of copies of your data drops to {n}."
+
 
 def listing(primary, *replicas):
     others = ",".join(f"192.0.2.1{n}" for n in replicas)
@@ -25,19 +35,19 @@ def stack_of(*numbers, silent=(), keeper=None, cluster_id="c1"):
 def a_removal_says_what_is_lost_and_a_script_goes_on():
     for text, stack, wanted in (
             (listing(1, 2), stack_of(1, 2, 3, keeper=3),
-             ["n3: it keeps 3 commits", "n3: a copy of the data; 2 will", "n3: the failover, "]),
+             [saved_commits(3), copies_left(3, 2), NO_FAILOVER]),
             (listing(1, 2), stack_of(1, 2, 3, silent=[2]),
-             ["1 will be left", "the majority, because only 1 of the 2", "synchronous commits"]),
+             [copies_left(3, 1), "no majority, because only 1 of the 2", "synchronous replication"]),
             (listing(1, 2) + "READER_IPS=192.0.2.13\n", stack_of(1, 2, 3, keeper=3),
-             ["n3: the failover, "]),
+             [NO_FAILOVER]),
             (listing(1, 2, 3), stack_of(1, 2, 3, 4, 5),
-             ["n4: a copy of the data; 3 will", "n5: a copy of the data; 3 will"]),
-            (listing(1, 2) + "WITNESS_IPS=192.0.2.14\n", stack_of(1, 2, 3), ["n3: a copy"]),
-            (listing(1, 3), stack_of(1, 2, keeper=2), ["n2: it keeps 3 commits"]),
+             [copies_left(4, 3), copies_left(5, 3)]),
+            (listing(1, 2) + "WITNESS_IPS=192.0.2.14\n", stack_of(1, 2, 3), [copies_left(3, 2)]),
+            (listing(1, 3), stack_of(1, 2, keeper=2), [saved_commits(2)]),
             (listing(1, 3), stack_of(1, 2), []),
             (listing(1, 2), stack_of(1, 2, 3) | {"JSON": ""}, ["192.0.2.13 will be removed"])):
         got, said = hawser_on_a_swarm(text, "deploy", **stack)
-        lines = [x for x in said.splitlines() if "Lost with" in x or " will be removed " in x]
+        lines = [x for x in said.splitlines() if "Without n" in x or " will be removed " in x]
         if (got != 0 or "is deployed" not in said or "Really" in said or len(lines) != len(wanted)
                 or any(w not in x for w, x in zip(wanted, lines))):
             yield f"{text}{wanted}: {got}: {lines}: {said[-600:]}"

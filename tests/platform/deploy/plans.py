@@ -238,7 +238,8 @@ def what_does_not_run_has_swarms_cause():
             (Swarm().history(3, "rejected", "starting"), "coming", "is starting"),
             (after("running"), "coming", "its previous task is still stopping"),
             (after("shutdown"), "blocked", "its task is pending: port already in use"),
-            (pending(Swarm()), "blocked", "pgpool is not running: its task is pending: no suitable"),
+            (pending(Swarm()), "blocked",
+             "pgpool is not running: its task is pending: no suitable"),
             (pending(Swarm().node(3, "Status", State="down")), "lost", "no suitable node"),
             (Swarm().history(2, "rejected", "ready", error="bind source", service="pgpool"),
              "blocked", "a gateway pgpool on n2 is not running: Swarm rejects its task: bind")):

@@ -13,7 +13,8 @@ import pages
 HERE = os.path.dirname(os.path.abspath(__file__))
 PAGE = "docs/install/images.md"
 BOOKWORM = ("DEBIAN=bookworm",)
-DIFFERS = "collation version differs"
+DIFFERS = "the collation version (text sort order)"
+HAS_CHANGED = f"the primary, but {DIFFERS} has changed"
 WORDS = "CREATE TABLE words AS SELECT md5(n::text) AS w FROM generate_series(1, 1000) n; " \
         "CREATE UNIQUE INDEX words_w ON words (w)"
 # Of what compiles differently there: `char` has no sign, and the files are those of other machines.
@@ -91,7 +92,8 @@ def check_on_top_of_official(machine, major, debian, suite=""):
     said = machine.sql("SELECT count(*), current_setting('server_version_num')::int / 10000 "
                        "FROM words")
     check(said.split() == ["1001", str(major)], said)
-    machine.wait_status("the recorded version", lambda said: f"{DIFFERS}: postgres (2.17" in said)
+    machine.wait_status("the recorded version",
+                        lambda said: f"{HAS_CHANGED}: postgres (2.17" in said)
     check("REINDEX INDEX public.words_w" in machine.hactl("reindex"), "the index was left out")
     machine.wait_status("no more of it", lambda said: "Ready" in said and DIFFERS not in said)
 
@@ -141,7 +143,7 @@ def another_c_library_is_reported_until_all_have_it_and_reindex_has_run(machine,
     check(who_differs() == ["db2"], f"these differ: {who_differs()}")
     check("nothing to do" in machine.hactl("reindex"), "the primary has the old library")
     machine.compose("up -d")
-    machine.wait_status("it of the primary", lambda said: f"the primary; {DIFFERS}" in said)
+    machine.wait_status("it of the primary", lambda said: HAS_CHANGED in said)
     machine.wait_ready()
     for line in pages.blocks("Another C library", PAGE)[2][1].splitlines():
         check("postgres: REINDEX INDEX public.words_w" in machine.hactl(*line.split()[1:]), line)
@@ -169,9 +171,9 @@ def a_deployment_refuses_another_c_library_and_another_major(machine, _note):
     said = hawser("deploy/hawser deploy", new, 1)
     check(re.search(r"has glibc 2.41 .* have glibc 2.36 libicu.*--new-collations", said), said)
     said = hawser("deploy/hawser check", "hawser-database", 1)
-    check("the data are of PostgreSQL 15, which this image lacks" in said, said)
+    check("your data needs PostgreSQL 15, which this image does not contain" in said, said)
     hawser(pages.blocks("Another C library", PAGE)[1][1].strip(), new)
-    wait_for("the status to say it", lambda: f"the primary; {DIFFERS}" in machine.shell(
+    wait_for("the status to say it", lambda: HAS_CHANGED in machine.shell(
         f"deploy/hawser status --env {f.name}", check_status=False).stdout, 180, 2)
 
 

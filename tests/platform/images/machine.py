@@ -116,7 +116,7 @@ class Machine:
 
     def wait_ready(self):
         self.wait_status("that a failover would lose nothing, and that both standbys stream",
-                         lambda said: "Ready for a failover" in said and "nothing lost" in said
+                         lambda said: "Ready for a failover" in said and "without data loss" in said
                          and self.exec("db3", "hactl", "query", "-c",
                                        "SELECT count(*) FROM pg_stat_replication WHERE state = "
                                        "'streaming'").stdout.endswith("\n2\n"))

@@ -17,6 +17,7 @@ import shipped
 import sshd
 
 REGISTRY = f"{engines.NET}.1:5000"
+TEST_RESTORED = "the last successful test restore was less than an hour ago"
 SAVED = "hawser-saved.tar.gz"
 RULE = "host all outsider all reject"
 IN_DATABASE = "docker exec -i $(docker ps -qf name=hawser_database) "
@@ -68,15 +69,16 @@ def begin(lab, reader):
 
 def prepare(lab, reader, nas):
     init, example = step(reader, "3."), read(f"{reader.dir}/deploy/hawser.env")
-    refused(reader, init, "no terminal", "--backup", "--notify")
+    refused(reader, init, "without a terminal", "--backup", "--notify")
     said = refused(reader, f"{init} --backup none --notify {nas.topic.replace(':8098', ':8099')}",
                    "--notify: ntfy: it refuses the connection")
     check(neighbours.TOPIC not in said, "the token shows")
     reader.shell("echo mine >deploy/backup-key")
-    refused(reader, f"{init} --backup {nas.repository} --notify none", "init has not made it")
+    refused(reader, f"{init} --backup {nas.repository} --notify none",
+            "was not created by init")
     reader.shell("grep -q mine deploy/backup-key && rm deploy/backup-key")
-    refused(reader, f"{init} --backup {nas.repository} --notify none", "must admit this key",
-            "the repository does not work")
+    refused(reader, f"{init} --backup {nas.repository} --notify none", "must be authorized",
+            "the backup repository does not work")
     check(read(f"{reader.dir}/deploy/hawser.env") == example, "a refused answer is in the file")
     left = lab.nodes[0].docker("secret", "ls", "-q").stdout + \
         lab.nodes[0].docker("service", "ls", "-q").stdout
@@ -91,7 +93,7 @@ def prepare(lab, reader, nas):
     check(written["NOTIFY_SECRET"] in read(copy), "another manager lacks the file")
     secrets = lab.nodes[0].docker("secret", "ls", "-q").stdout
     reader.shell(f"{init} --backup {nas.repository} --notify {nas.topic}")
-    refused(reader, f"{init} --backup none", "has another HA_BACKUP")
+    refused(reader, f"{init} --backup none", "with a different HA_BACKUP")
     check(lines_of_file(reader) == written
           and lab.nodes[0].docker("secret", "ls", "-q").stdout == secrets, "a repetition changes")
 
@@ -101,12 +103,12 @@ def deploy(lab, reader, nas):
     said = reader.shell(step(reader, "4."), seconds=900)
     status = reader.next_block("").strip()
     cases_release.wait_said(reader, status, "Ready for a failover")
-    for text in ("restored in a drill within", "test message was delivered",
-                 "none is lost with the primary's machine (HA_SYNC=quorum)"):
+    for text in (TEST_RESTORED, "test notification was delivered",
+                 "because a standby also stores them (HA_SYNC=quorum)"):
         check(text in said, f"no {text!r} in: {said}")
     check(len(nas.messages()) == n_before + 1, f"not one test message: {nas.messages()}")
     again = reader.shell("deploy/hawser deploy --wait")
-    check("no task restarts" in again and "test message" not in again, again)
+    check("no task restarts" in again and "test notification" not in again, again)
     log = lab.nodes[0].docker("service", "inspect", "--format",
                               "{{json .Spec.TaskTemplate.LogDriver}}", "hawser_pgpool").stdout
     check("max-size" in json.loads(log)["Options"], "the gateway's log has no bound")
@@ -120,8 +122,8 @@ def add_application(lab, reader):
     gateways = tasks(first, "pgpool")
     check("keeps its password" in reader.shell(add), "a repetition is not named")
     check(tasks(first, "pgpool") == gateways, "a repetition restarts the gateways")
-    refused(reader, "deploy/hawser app add postgres", "exists, which this command has not made")
-    refused(reader, "deploy/hawser app add 'a\"; DROP ROLE shop; --'", "allowed: up to")
+    refused(reader, "deploy/hawser app add postgres", "was not created by app add")
+    refused(reader, "deploy/hawser app add 'a\"; DROP ROLE shop; --'", "invalid name")
     during_add = errors_during(app, lambda: reader.shell("deploy/hawser app add Select.2"))
     check(tasks(first, "database") == databases, "a database has restarted")
     check("no task restarts" in reader.shell("deploy/hawser check"), "a deployment undoes it")
@@ -298,7 +300,7 @@ def awkward_swarm(lab, reader):
     check(lines_of_file(reader).items() >= {**shipped.starting(2, 1), "HAWSER_MEMORY": "2GB",
                                             "PGPOOL_NUM_INIT_CHILDREN": "50"}.items(), "the file")
     said = reader.shell("deploy/hawser deploy --wait", seconds=900)
-    check("overlaps with the machines' addresses" in said and "in a drill within" in said, said)
+    check("overlaps with the machines' addresses" in said and TEST_RESTORED in said, said)
     sql = f"{IN_DATABASE}hactl query -c "
     check("512MB" in reader.shell(f"{sql}'SHOW shared_buffers'"), "the limit sizes nothing")
     second.power_off()
@@ -324,12 +326,12 @@ def without_ssh(lab, reader):
         labs.write_private(f"{reader.dir}/key.txt", f"{key[0]}\nanother-secret\n")
         refused(reader, init, f"docker login {REGISTRY}")
         reader.shell(f"echo {password} | docker login -u me --password-stdin {REGISTRY}")
-        refused(reader, init, "403", "the repository does not work")
+        refused(reader, init, "403", "the backup repository does not work")
         labs.write_private(f"{reader.dir}/key.txt", f"\ufeff{key[0]}\r\n\r\n{key[1]} \r\n")
         check("no failover is possible" in reader.shell(init), "two voters are not named")
         check(key[1] not in str(lines_of_file(reader, n_own=1)), "the key is in the file")
         said = reader.shell("deploy/hawser deploy --wait", seconds=900)
-        check("in a drill within" in said and "failover declared" in said, said)
+        check(TEST_RESTORED in said and "failover declared" in said, said)
         check("hawser_url_shop" in reader.shell("deploy/hawser app add shop"), "no lines")
         reader.shell(f"deploy/hawser save {SAVED}; tar -tf {SAVED} | grep hawser_password_shop")
 

@@ -21,10 +21,10 @@ class Year:
         self.lab, self.reader, self.nas = lab, reader, nas
         hour.begin(lab, reader)
         init = f"deploy/hawser init --backup {nas.repository} --notify {nas.topic}"
-        hour.refused(reader, init, "must admit this key")
+        hour.refused(reader, init, "must be authorized")
         nas.admit(f"{reader.dir}/deploy/backup-key.pub")
         reader.shell(f"{init}; deploy/hawser deploy --wait", seconds=1200)
-        self.due = ["a test message"] * 3  # of both runs of init, and of the deployment
+        self.due = ["a test notification"] * 3  # of both runs of init, and of the deployment
         self.settle()
 
     def messages(self, part="message"):
@@ -110,7 +110,7 @@ def lose_power(year, node):
     year.write()
     time.sleep(45)  # for the consequences to come due
     year.start(node)
-    year.settle(f"over: member lost ({node.name})")
+    year.settle(f"resolved: member lost ({node.name})")
 
 
 def lose_the_primary(year):
@@ -127,7 +127,7 @@ def switch_the_nas_off(year):
     year.expect(f"repository fails ({year.primary.name})")
     year.nas.node.docker("start", "sftp")
     year.write()
-    year.settle(f"over: repository fails ({year.primary.name})")
+    year.settle(f"resolved: repository fails ({year.primary.name})")
 
 
 def fill_a_disk(year):
@@ -141,7 +141,7 @@ def fill_a_disk(year):
     labs.wait_for("a message", is_told, 300, POLL_SECONDS, saw=year.troubles)
     year.expect(f"sick ({node.name})")
     node.exec("mount", "-o", "remount,size=50%", disk)
-    year.settle(f"over: sick ({node.name})")
+    year.settle(f"resolved: sick ({node.name})")
 
 
 EVENTS = (update, drain_and_reboot, lose_the_primary, switch_the_nas_off, reboot, fill_a_disk,

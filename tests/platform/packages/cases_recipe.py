@@ -110,15 +110,17 @@ def work_without_ssh_and_prune(lab, reader):
     """In the home directory of the third manager, which has only got a copy."""
     there = f"cd {lab.nodes[2].dir}/home && deploy/hawser"
     said = reader.shell(f"{there} distribute --ssh-user absent", lab.nodes[2])
-    check("gets no copy" in said, said)
+    check("the deploy directory is not copied" in said, said)
     spare = next(n for n in lab.nodes if not n.docker("ps", "-qf", "name=hawser_pgpool").stdout)
     spare.docker("system", "prune", "-af")
     said = reader.shell(f"{there} deploy --wait", spare)
-    check(f"{spare.name} lacks the image hawser-pgpool" in said and "no task restarts" in said,
+    check(f"{spare.name} does not have the image hawser-pgpool" in said
+          and "no task restarts" in said,
           said)
-    check("lacks the image hawser-database" not in reader.shell("deploy/hawser check"), "untagged")
+    said = reader.shell("deploy/hawser check")
+    check("does not have the image hawser-database" not in said, "untagged")
     reader.shell("deploy/hawser distribute", next(n for n in lab.nodes if n is not spare))
-    check("lacks" not in reader.shell("deploy/hawser check"), "the image has not come back")
+    check("does not have" not in reader.shell("deploy/hawser check"), "the image has not come back")
 
 
 def expel_and_rotate(lab, reader):
@@ -129,7 +131,7 @@ def expel_and_rotate(lab, reader):
     cases_release.wait_said(reader, "docker node demote n3 && docker node rm -f n3 && echo gone",
                             "gone")
     said = reader.shell("deploy/hawser rotate cluster", seconds=1500)
-    check("hawser_ha_secret opens nothing" in said, said)
+    check("hawser_ha_secret is no longer accepted" in said, said)
     reader.shell(f"{hour.IN_DATABASE}hactl restart n1 n2 --force")
     reader.shell(f"sed -i 's/,{lost.ip}//' deploy/hawser.env; deploy/hawser deploy --wait")
     reader.shell(f"{hour.IN_DATABASE}hactl query -c 'CREATE TABLE afterwards ()'")

@@ -178,7 +178,7 @@ def follow_compose(lab, reader):
     reader.open("Start", COMPOSE)
     up, status = reader.next_block("").splitlines()
     reader.shell(up)
-    wait_said(reader, status, "nothing lost")
+    wait_said(reader, status, "without data loss")
     reader.open("Connect", COMPOSE)
     login, write = reader.next_block("").splitlines()
     reader.shell(login)

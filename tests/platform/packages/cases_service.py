@@ -54,7 +54,7 @@ def wrong_files_are_named_and_restart_nothing(run):
                        ("HA_SYNC=off", f"hawser.env:{n}: HA_SYNC is also set in line"),
                        (f"PGDATA=/var/lib/postgresql/{labs.PG_MAJOR}/main/", "Debian's cluster"),
                        ("HA_PAUSE_MS=$(touch /run/ran)", "HA_PAUSE_MS=$(touch"),
-                       ("PGBACKREST_REPO1_CIPHER_PASS=x", "everybody can read this file"),
+                       ("PGBACKREST_REPO1_CIPHER_PASS=x", "every user can read this file"),
                        ("HA_FAILOVR=auto", "is HA_FAILOVER meant")):
         machine.shell(f"cat sound - >{CONF}", input=f"{line}\n")
         machine.refuses("hawser-node restart", text)

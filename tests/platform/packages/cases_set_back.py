@@ -54,9 +54,10 @@ def set_one_database_back(lab, reader, printed, moment):
 
 def set_all_back(lab, reader, moment):
     """-> the way back, as it is printed"""
-    check("no saved file" in reader.shell("deploy/hawser status"), "no file is asked for")
+    check("have not been saved" in reader.shell("deploy/hawser status"), "no file is asked for")
     reader.shell(f"deploy/hawser save {hour.SAVED}")
-    check("saved file" not in reader.shell("deploy/hawser status"), "a new file is called old")
+    said = reader.shell("deploy/hawser status")
+    check("saved file" not in said and "been saved" not in said, "a new file is called old")
     before = hour.tasks(lab.nodes[0], "database")
     hour.refused(reader, "deploy/hawser restore --time '3 weeks ago' --force",
                  "nothing was stopped")

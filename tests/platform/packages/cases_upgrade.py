@@ -115,7 +115,7 @@ def a_purge_deletes_no_data(run):
     kept = "ls -i /var/lib/postgresql/data/PG_VERSION /var/lib/hawser/key /etc/hawser/secrets/*"
     before = first.says(f"cp /etc/hawser/hawser.env .; {kept}")
     said = first.says(debs.blocks("Removing")[0])
-    check("Hawser keeps the database" in said, f"it does not say what stays: {said}")
+    check("were not removed: the database" in said, f"it does not say what stays: {said}")
     check(not first.processes() and not first.processes("hawser-pgbouncer"), "something still runs")
     lab.wait_successor(first, 20)
     first.shell(f"apt-get purge postgresql-{labs.PG_MAJOR}; test ! -e /etc/hawser/hawser.env;"
@@ -184,6 +184,6 @@ def an_upgrade_of_all_machines_costs_a_gateways_client_no_error(run):
     before = third.unit("InvocationID")
     third.give(debs.files(run.packages()))
     third.shell(debs.blocks("Upgrades")[1])
-    third.wait_logged("would not start again", seconds=60)
+    third.wait_logged("could not start with this configuration", seconds=60)
     check(third.unit("InvocationID") == before and third.is_streaming(), "it was restarted")
     frame.take_down()

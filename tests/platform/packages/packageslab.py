@@ -40,11 +40,11 @@ def follow_page(lab, packages):
         written = machine.says(init).splitlines()
         check(written == [x for x in lines.splitlines() if x.split("=")[0] not in SETTINGS],
               f"the page has other lines than {written}")
-    first.refuses(init, "names a primary already")
+    first.refuses(init, "already specifies a primary")
     first.refuses("hawser-node check", "ha_secret is missing")
     first.shell(debs.blocks("4.")[0])
     lab.write_secret("superuser", first.says("cat /etc/hawser/secrets/superadmin_pass"))
-    for service, text in (("agent", "has port 5432 too"), ("pgbouncer", "port 6432 is in use")):
+    for service, text in (("agent", "also uses port 5432"), ("pgbouncer", "port 6432 is in use")):
         said = first.refuses(f"hawser-node check {service}", text)
         for command in re.search(r"type: (.*)", said)[1].split(" && "):
             check(command in make_way, f"the page does not have what the message says: {command}")

@@ -41,7 +41,7 @@ class Tutorial:
         hour.begin(self.lab, reader)
         init = hour.step(reader, "3.")
         hour.refused(reader, f"{init} --backup {nas.repository} --notify none",
-                     "must admit this key")
+                     "must be authorized")
         nas.admit(f"{reader.dir}/deploy/backup-key.pub")
         self.check_output("init", hour.at_a_terminal(reader, init, nas.repository, nas.topic, ""))
         self.check_output("deploy", reader.shell(hour.step(reader, "4."), seconds=900))

@@ -92,7 +92,7 @@ def lacks_image(stack, victim):
     for node in stack.members:
         if node is not victim:
             node.docker("tag", stacks.IMAGES[0], f"hawser-database:not-{victim.name}")
-    is_refused_twice(stack, [f"{victim.name} lacks the image"],
+    is_refused_twice(stack, [f"{victim.name} does not have the image"],
                      HAWSER_DATABASE_IMAGE=f"hawser-database:not-{victim.name}")
 
 
@@ -100,13 +100,13 @@ def has_port_taken(stack, victim):
     victim.docker("run", "-d", "--name", "squatter", "-p", "7421:80", "--entrypoint", "sleep",
                   "--no-healthcheck", stacks.IMAGES[1], "600")
     try:
-        is_refused_twice(stack, [f"that port is taken on {victim.name}"], HA_PEER_PORT=7421)
+        is_refused_twice(stack, [f"port is already in use on {victim.name}"], HA_PEER_PORT=7421)
     finally:
         victim.docker("rm", "-f", "squatter")
 
 
 def lacks_secret(stack, _victim):
-    is_refused_twice(stack, ["no such secret"], PCP_PASS_SECRET="nowhere")
+    is_refused_twice(stack, ["Docker secret does not exist"], PCP_PASS_SECRET="nowhere")
 
 
 @scenario
@@ -124,7 +124,7 @@ def check_is_explained(stack, cause):
     check("systemctl" not in said, said)
     is_refused_twice(stack, [cause], **CHANGE)
     stack.script("deploy")
-    fails(stack, [cause, "not all of it runs"], "--wait")
+    fails(stack, [cause, "some of its tasks cannot start"], "--wait")
 
 
 @only_full
@@ -135,7 +135,7 @@ def a_member_that_cannot_start_is_explained_and_no_other_is_stopped(stack, note,
         victim.docker("tag", image, "aside")
         victim.docker("rmi", image)
         try:
-            is_refused_twice(stack, [f"{victim.name} lacks the image"], **CHANGE)
+            is_refused_twice(stack, [f"{victim.name} does not have the image"], **CHANGE)
             stack.manager().docker("node", "update", "--availability", "drain", victim.name)
             labs.wait_for("the drain", lambda: not stack.container(victim), 120, 0.5)
             check_is_explained(stack, "the node's availability is drain")
@@ -161,7 +161,7 @@ def a_task_that_fails_takes_its_deployment_back(stack, note, _is_full):
             kept = stack.script("deployed").stdout
             interrupt(stack, words="stack deploy", **wrong)
             for _ in range(2):
-                fails(stack, ["non-zero exit (7)", "last words", "gone back"], "--wait", **wrong)
+                fails(stack, ["non-zero exit (7)", "last words", "rolled the service back"], "--wait", **wrong)
                 check("failing" not in stack.service(service, "{{json .Spec.TaskTemplate}}"),
                       "the service keeps the image")
             check(service != "database" or stack.script("deployed").stdout == kept,

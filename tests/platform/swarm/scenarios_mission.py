@@ -62,8 +62,9 @@ def check_unfit_nodes_are_named(stack):
                   stacks.IMAGES[1], "600")
     done = stack.script("check", check_status=False, **dict.fromkeys(stacks.WITHOUT_IPVS))
     second.docker("rm", "-f", "squatter")
-    for wanted in (f"{third.name} lacks the image {stacks.IMAGES[1]}", f"ssh-copy-id {third.ip}",
-                   f"HA_HTTP_PORT=8008: that port is taken on {second.name}"):
+    for wanted in (f"{third.name} does not have the image {stacks.IMAGES[1]}",
+                   f"ssh-copy-id {third.ip}",
+                   f"HA_HTTP_PORT=8008: this port is already in use on {second.name}"):
         check(done.returncode == 1 and wanted in done.stderr, f"no {wanted!r}: {done.stderr}")
     has_ipvs = second.exec("sh", "-c", "test -e /proc/net/ip_vs || modinfo ip_vs", check=False)
     check((f"{second.name} has no IPVS" in done.stderr) == (has_ipvs.returncode != 0), done.stderr)
@@ -83,7 +84,7 @@ def check_secrets_are_roots(stack, node):
                                       check_status=False)
             check(done.returncode != 0 and not done.stdout and "denied" in done.stderr,
                   f"{service}: the user postgres reads {path}: {done.stderr}")
-    check("other users can read it" not in stack.logs("database"), "an agent warns of its secrets")
+    check("other users can read" not in stack.logs("database"), "an agent warns of its secrets")
 
 
 def memory(node):
@@ -315,19 +316,19 @@ def an_operator_asks_and_declares_by_the_script(stack, note, _is_full):
         check(lines == [f"hawser: created the secret {name}" for name in made], f"secrets: {lines}")
     stack.manager().docker("secret", "rm", *spare)
     refused = stack.script("declare", "n9", check_status=False)
-    check(refused.returncode != 0 and "n9: no node of this Swarm; allowed: " in refused.stderr,
+    check(refused.returncode != 0 and "n9 is not a node of this Swarm. Choose" in refused.stderr,
           f"declare n9: {refused.stderr}")
     stack.reader.write_file(stack.variables())
     stack.reader.open("8.", pages.BY_HAND, machines=[old, new, other(stack, old, new)])
     done = stack.reader.type()
-    check(f"declared {new.ip}; write it into hawser.env too" in done, done)
+    check(f"{new.ip} is the primary. Set it as the primary in hawser.env too" in done, done)
     check(stack.writable() == [new], "it says so before the primary is open")
-    check("Warning: " in done and "the next deployment can move the primary" in done, done)
+    check("Warning: " in done and "The next deployment can move the primary" in done, done)
     primary, _ = stack.reader.edit(stack.variables())
     check(primary in done, f"the page edits what is not advised: {done}")
     stack.reader.type()
     done = stack.reader.shell("deploy/hawser status")
-    check("the next deployment" not in done, f"drift after the documented move: {done}")
+    check("The next deployment" not in done, f"drift after the documented move: {done}")
     stack.wait_ready(new)
     stack.deploy()  # the file says the old one still
     stack.wait_ready(old)
@@ -533,17 +534,17 @@ def what_is_wrong_is_told_before_and_after_it_is_deployed(stack, note, is_full):
     """Wrong primary, an address twice, a node left out, no secret, a port not published."""
     n1, n2, n3 = [n.ip for n in stack.members[:3]]
     for changes, *wanted in (
-            ({"PRIMARY_IP": "10.78.0.99"}, "10.78.0.99 is no node"),
+            ({"PRIMARY_IP": "10.78.0.99"}, "10.78.0.99 is not the address of a database node"),
             ({"PRIMARY_IP": n1, "REPLICAS_IP": f"{n1},{n2}"}, f"{n1} is listed twice"),
             ({"PRIMARY_IP": n1, "REPLICAS_IP": n2}, f"note: node {n3} is not listed"),
             ({"PRIMARY_IP": "", "REPLICAS_IP": n2}, "PRIMARY_IP is not set"),
-            ({"POSTGRES_PRIMARY_NODE": "n9"}, "POSTGRES_PRIMARY_NODE=n9: no node"),
+            ({"POSTGRES_PRIMARY_NODE": "n9"}, "POSTGRES_PRIMARY_NODE=n9: this is not a node"),
             ({"SUPERADMIN_PASS_SECRET": "nowhere"},
-             "SUPERADMIN_PASS_SECRET=nowhere: no such secret"),
+             "SUPERADMIN_PASS_SECRET=nowhere: this Docker secret does not exist"),
             ({"HA_LEASE_MS": "5", "PGPOOL_MAX_POOL": "many"}, "HA_LEASE_MS=5",
              "PGPOOL_MAX_POOL=many"),
-            ({"TZ": "Europe/Madird", "HAWSER_PGPOOL_IMAGE": "nowhere"}, "TZ=Europe/Madird: no such",
-             "HAWSER_PGPOOL_IMAGE=nowhere: no such image"),
+            ({"TZ": "Europe/Madird", "HAWSER_PGPOOL_IMAGE": "nowhere"}, "TZ=Europe/Madird: unknown",
+             "HAWSER_PGPOOL_IMAGE=nowhere: this image was not found"),
             ({"PGPOOL_CONF": "child_live_time=5"}, "PGPOOL_CONF: child_live_time: unrecognized")):
         done = stack.script("check", check_status=False, **extras.NONE, **changes)
         told = done.stdout + done.stderr
@@ -563,11 +564,11 @@ def what_is_wrong_is_told_before_and_after_it_is_deployed(stack, note, is_full):
             ("primary", {**right, "PRIMARY_IP": "10.78.0.x"}, both, "PRIMARY_IP=10.78.0.x"),
             ("secret", {**right, "NODE_IP": n1, "POSTGRES_PASSWORD": ""}, both,
              "POSTGRES_PASSWORD_FILE is not set"),
-            ("nothing", right, (), "no listed address"),
+            ("nothing", right, (), "none of the listed addresses"),
             ("unlisted", {**right, "PRIMARY_IP": "10.78.0.99", "REPLICAS_IP": ""}, both,
-             "no listed address (10.78.0.99)"),
-            ("database", right, both, "PORT_DATABASE=15432: that port of"),
-            ("peers", right, ("18008", "15432"), "HA_PEER_PORT=17420: that port of")):
+             "Listed: 10.78.0.99"),
+            ("database", right, both, "PORT_DATABASE=15432: that port on"),
+            ("peers", right, ("18008", "15432"), "HA_PEER_PORT=17420: that port on")):
         if is_full or name in ("twice", "nothing", "database"):  # one of each kind
             note(told_by_a_service(stack, f"wrong-{name}", env, published, wanted))
 
@@ -598,7 +599,7 @@ def told_by_a_service(stack, name, env, published, wanted):
         labs.wait_for(f"{wanted!r} in the log of {name}", told, 60)
         seconds = time.monotonic() - begun
         more = ""
-        if "that port of" in wanted or "no listed" in wanted:
+        if "that port on" in wanted or "listed addresses" in wanted:
             labs.wait_for(f"hactl to say {wanted!r}", told_by_hactl, 60)
             more = f", by hactl after {time.monotonic() - begun:.1f} s"
     finally:

@@ -217,7 +217,7 @@ def a_job_that_runs_late_moves_nobody(stack, note, _is_full):
     def late_words():
         return [line for who, lines in stack.container_logs("declare").items()
                 if who.startswith(f"{away.name} ") and who not in jobs
-                for line in lines if "no change: this declaration was recorded before" in line]
+                for line in lines if "no change: this request was already recorded" in line]
     told = labs.wait_for("the job's task on the node that was away", late_words, 120, 0.5)
     stack.wait_healthy(old)
     note(told[0].split(maxsplit=1)[1])
@@ -233,7 +233,8 @@ def an_older_deployment_never_wins(stack, _note, _is_full):
     stack.deploy(primary=old, HA_DECLARATION="7")
     done = stack.script("deploy", "--wait", PRIMARY_IP=other(stack, old).ip, HA_DECLARATION="6",
                         check_status=False)
-    check(done.returncode == 1 and "HA_DECLARATION=6: the cluster has recorded 7" in done.stderr,
+    check(done.returncode == 1
+          and "HA_DECLARATION=6: the cluster already has the higher number 7" in done.stderr,
           done.stdout + done.stderr)
     check(stack.wait_primary() is old, "the older words moved the primary")
     stack.deploy(HA_DECLARATION="7")

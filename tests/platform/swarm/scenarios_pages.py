@@ -102,7 +102,7 @@ def a_repeated_file_is_no_consent_and_the_status_needs_no_swarm_leader(stack, no
     note(f"the status took {time.monotonic() - begun:.1f} s")
     check(lost.name in said and "Swarm" not in said, said)
     said = stack.reader.shell("! deploy/hawser deploy --resolve-image never", here)
-    check("not the primary: it may lack commits" in said and not stack.writable(), said)
+    check("not the primary: it might not have all commits" in said and not stack.writable(), said)
     stack.reader.shell(f"deploy/hawser declare {here.name}", here)
     check(stack.writable() == [here], "a person's command is no consent")
     stack.hactl(here, "settings", "unset", "HA_FAILOVER")

@@ -62,7 +62,7 @@ def three_nodes_become_four_and_three_again(stack, _note, _is_full):
     # Of the node itself: after so many tasks Docker needs long for the service's log.
     labs.wait_for("the new task to say why it waits", lambda: [
         line for lines in stack.container_logs("database", nodes=[node]).values() for line in lines
-        if "no listed address" in line], 90)
+        if "none of the listed addresses" in line], 90)
 
     def others():
         return task_ids(stack, "pgpool"), [
@@ -95,7 +95,7 @@ def three_nodes_become_four_and_three_again(stack, _note, _is_full):
     before = others()
     stack.members.remove(node)
     said = stack.deploy().stderr
-    check("a copy of the data; 3 will be left" in said, said)
+    check("the number of copies of your data drops to 3" in said, said)
     check(node.ip not in members(), f"the members are {members()}")
     stack.manager().docker("node", "update", "--label-add", "database=false", node.name)
     stack.wait_ready(primary, seconds=300)

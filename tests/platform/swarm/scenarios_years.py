@@ -204,7 +204,7 @@ def from_debian_12_and_postgresql_15_to_13_and_17(stack, note, _is_full):
     reader.open("A major version", pages.UPGRADES)
     commands = with_debians_majors(reader.next_block("")).splitlines()
     says("".join(map(reader.shell, commands)),
-         "has passed its check", "The way back is closed", "removes its data")
+         "has passed its check", "can no longer be undone", "is deleting the old")
     writer.wait_write(time.monotonic())
     writer.stop()
     note(f"writes through Pgpool stood still for {writer.longest_gap(begun):.1f} s")
@@ -302,8 +302,8 @@ def a_standby_cluster_serves_reads_until_its_site_is_lost(stack, _note, _is_full
         check(stack.status(second)["site"]["standby_leader"] == second.ip, "it has not moved")
         stack.primary = second
         edit(stack)
-        says(reader.shell("! deploy/hawser rotate pooler"), "--from FILE, at both sites")
-        says(reader.shell("deploy/hawser rotate pcp", seconds=1200), "opens nothing")
+        says(reader.shell("! deploy/hawser rotate pooler"), "--from FILE at both sites")
+        says(reader.shell("deploy/hawser rotate pcp", seconds=1200), "is no longer accepted")
         stack.sql(far.ip, "INSERT INTO marks VALUES (2)", check_status=True)
         wait_reads(stack, "3")
         labs.wait_for("both members in each Pgpool", lambda: all(
@@ -315,7 +315,7 @@ def a_standby_cluster_serves_reads_until_its_site_is_lost(stack, _note, _is_full
     labs.wait_for("the loss to be seen", lambda: not stack.status(
         stack.primary)["site"].get("other", {}).get("primary"), 120, 1)
     reader.open("A lost site", pages.SITES)
-    says(reader.type(), "last answered", "promoted")
+    says(reader.type(), "last responded", "promoted")
     primary = stack.wait_healthy()
     wait_gateways(stack, primary)
     for port in (stacks.GATEWAY_PORT, 6432):

@@ -60,7 +60,7 @@ def the_last_machine_takes_writes_and_gets_two_new_ones(stack, note, _is_full):
                       180, 1)
     sshd.start(stack.lab, *lost)
     reader.edit(variables)
-    says(type_block(), "the members are as listed")
+    says(type_block(), "has applied the new member list")
     wait_gateways(stack, stack.wait_ready(last))
     sync = stack.status(last)["sync"]
     check((sync["mode"], sync["count"], sync.get("is_suspended")) == ("quorum", 1, None), sync)

@@ -122,7 +122,7 @@ def a_running_server_is_imported(stack, _note, _is_full):
             "cat cutover.log 2>&1 || true"), 120, 1)
         write(4)
         at_source(reader.next_block("").replace("restart", "-l log restart"))
-        says(cutover.result(), "nothing is lost", f"{far.ip} is read-only")
+        says(cutover.result(), "no data was lost", f"{far.ip} is read-only")
         reader.next_block("text")
         reader.open("6.", IMPORT)
         repeat_block()  # the superuser gets its password a second after the promotion

@@ -11,7 +11,8 @@ def empty_nodes_wait_for_the_cluster_of_a_removed_stack(stack, _note, _is_full):
     """It begins as a script of an earlier release starts over. Then all volumes are there and
     empty, as without their disks. No cluster is left, so this is the last scenario."""
     start_over(stack)
-    check("a new one is founded" in stack.deploy().stderr, "the former cluster was not remembered")
+    check("a new cluster is created" in stack.deploy().stderr,
+          "the former cluster was not remembered")
     own = stack.status(stack.wait_ready())["cluster_id"]
     check(stack.service("database", LABEL) == own, "the next task would not know its cluster")
     check(not stack.ask_swarm("service", "ps", "-q", "--filter", "desired-state=shutdown",
