@@ -139,7 +139,7 @@ def another_c_library_is_reported_until_all_have_it_and_reindex_has_run(machine,
     machine.sql(WORDS)
     machine.compose("up -d --no-deps db2", new)
     machine.wait_status("it of the standby", lambda said: re.search(
-        rf"db2.*streaming; {DIFFERS}: postgres \(2.36, here 2.41\)", said))
+        rf"db2.*streaming, but {re.escape(DIFFERS)} differs: postgres \(2.36, here 2.41\)", said))
     check(who_differs() == ["db2"], f"these differ: {who_differs()}")
     check("nothing to do" in machine.hactl("reindex"), "the primary has the old library")
     machine.compose("up -d")

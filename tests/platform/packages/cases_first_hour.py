@@ -291,7 +291,7 @@ def awkward_swarm(lab, reader):
     reader.shell("echo HAWSER_MEMORY=2GB >>deploy/hawser.env")
     init = f"deploy/hawser init --backup {shared} --notify none"
     second.exec("mount", "-t", "tmpfs", "-o", "uid=999", "tmpfs", shared)
-    refused(reader, init, "from n2", "another node has written is not found")
+    refused(reader, init, "from n2", "cannot find the test file that another node wrote")
     second.exec("umount", shared)
     said = reader.shell(init)
     for text in ("docker node promote", "public address of n2,", "--dispatcher-heartbeat 10s",

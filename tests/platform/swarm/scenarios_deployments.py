@@ -161,7 +161,8 @@ def a_task_that_fails_takes_its_deployment_back(stack, note, _is_full):
             kept = stack.script("deployed").stdout
             interrupt(stack, words="stack deploy", **wrong)
             for _ in range(2):
-                fails(stack, ["non-zero exit (7)", "last words", "rolled the service back"], "--wait", **wrong)
+                fails(stack, ["non-zero exit (7)", "last words", "rolled the service back"],
+                      "--wait", **wrong)
                 check("failing" not in stack.service(service, "{{json .Spec.TaskTemplate}}"),
                       "the service keeps the image")
             check(service != "database" or stack.script("deployed").stdout == kept,

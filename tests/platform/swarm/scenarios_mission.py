@@ -566,7 +566,7 @@ def what_is_wrong_is_told_before_and_after_it_is_deployed(stack, note, is_full):
              "POSTGRES_PASSWORD_FILE is not set"),
             ("nothing", right, (), "none of the listed addresses"),
             ("unlisted", {**right, "PRIMARY_IP": "10.78.0.99", "REPLICAS_IP": ""}, both,
-             "Listed: 10.78.0.99"),
+             "The listed addresses are: 10.78.0.99"),
             ("database", right, both, "PORT_DATABASE=15432: that port on"),
             ("peers", right, ("18008", "15432"), "HA_PEER_PORT=17420: that port on")):
         if is_full or name in ("twice", "nothing", "database"):  # one of each kind

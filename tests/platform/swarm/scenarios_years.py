@@ -204,7 +204,7 @@ def from_debian_12_and_postgresql_15_to_13_and_17(stack, note, _is_full):
     reader.open("A major version", pages.UPGRADES)
     commands = with_debians_majors(reader.next_block("")).splitlines()
     says("".join(map(reader.shell, commands)),
-         "has passed its check", "can no longer be undone", "is deleting the old")
+         "has passed all checks", "can no longer be undone", "is deleting the old")
     writer.wait_write(time.monotonic())
     writer.stop()
     note(f"writes through Pgpool stood still for {writer.longest_gap(begun):.1f} s")
