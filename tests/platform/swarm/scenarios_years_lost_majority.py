@@ -38,7 +38,8 @@ def the_last_machine_takes_writes_and_gets_two_new_ones(stack, note, _is_full):
     last.shut_down()
     last.power_on()
     command = reader.next_block("").strip()
-    says(labs.wait_for("the forced failover", forced, 120, 2), "consent", "will be suspended")
+    says(labs.wait_for("the forced failover", forced, 120, 2),
+         "only one copy of the data", "will be suspended")
     stack.sql(last.ip, "INSERT INTO orders VALUES (2)", check_status=True)
     note(f"from the first command to a commit: {time.monotonic() - begun:.0f} s")
     labs.wait_for("a write through a gateway", lambda: stack.gateway(last)(
