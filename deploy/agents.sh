@@ -80,7 +80,7 @@ see_status() {
 
 # ---- the verb `status` ----
 
-# What Swarm says of databases that it cannot keep running: a port that is taken, an agent that ends.
+# Swarm's errors for database tasks that do not stay up, for example because a port is in use or the agent exits.
 tell_tasks() {
     local said
     said=$(docker service ps --no-trunc --format '{{.Node}}: {{.Error}}' "${STACK}_database" 2>&1 |

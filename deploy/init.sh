@@ -133,7 +133,8 @@ keep_first_file() {
 
 init() {
     option[trusts_new_hosts]=1 option[registry]=${option[registry]%/}
-    [[ ${option[failover]} = @(|auto|declared) ]] || die "--failover ${option[failover]}: allowed: auto, declared"
+    [[ ${option[failover]} = @(|auto|declared) ]] ||
+        die "--failover ${option[failover]}: the value must be auto or declared"
     [ -z "${option[env_py]}" ] || die "init does not take --env-py. To install with an env.py, see" \
         "docs/install/migasfree.md"
     ask_swarm || die "${option[lost]}. To create a Swarm, see docs/install/swarm.md"

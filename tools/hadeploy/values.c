@@ -16,8 +16,8 @@
 #define BOUNCER "pgbouncer both"
 /* Elsewhere the data would lie in the container, and be gone with it at each deployment. */
 #define VOLUME                                                                                     \
-    "not in the volume, or in the agent's part of it; allowed: a directory below "                 \
-    "/var/lib/postgresql, such as /var/lib/postgresql/data"
+    "the data must be in the volume, outside the agent's directory /var/lib/postgresql/hawser. "   \
+    "Use a directory below /var/lib/postgresql, such as /var/lib/postgresql/data"
 
 /* clang-format off */
 static const struct {
@@ -27,22 +27,27 @@ static const struct {
     {ALL, "PGPOOL_PUBLISH_MODE", NULL, NULL},
     {ALL, "PGPOOL_DEPLOY_MODE", NULL, NULL},
     {ALL, "PGPOOL_ENDPOINT_MODE", NULL, NULL},
-    {ALL, "PGPOOL_REPLICAS", "^[1-8]$", "allowed: 1 to 8"},
-    {ALL, "PGPOOL_LOCAL", "^([1-6]|[Oo][Ff][Ff])$", "allowed: off, or 1 to 6"},
-    {ALL, "HA_TLS_DIR", "^/", "this must be the absolute path of a directory that exists on each node"},
+    {ALL, "PGPOOL_REPLICAS", "^[1-8]$", "the value must be a number from 1 to 8"},
+    {ALL, "PGPOOL_LOCAL", "^([1-6]|[Oo][Ff][Ff])$",
+        "the value must be off, or a number from 1 to 6"},
+    {ALL, "HA_TLS_DIR", "^/",
+        "this must be the absolute path of a directory that exists on each node"},
     {ALL, "PGDATA", "^/var/lib/postgresql/[^/.]", VOLUME},
     {ALL, "PGDATA", "!^/var/lib/postgresql/hawser(/|$)|/\\.\\./", VOLUME},
     {ALL, "ROLE_SECRETS", "^([A-Za-z0-9][A-Za-z0-9_.-]{0,62}([, ]+|$))*$",
-        "allowed: names of Docker secrets, separated by commas"},
+        "the value must be names of Docker secrets, separated by commas"},
     {ALL, "HAWSER_NETWORKS", "^([A-Za-z0-9][A-Za-z0-9_.-]*([, ]+|$))*$",
-        "allowed: names of Docker networks, separated by commas"},
-    {ALL, "HAWSER_VOLUME", "^[A-Za-z][A-Za-z0-9_.-]+$", "allowed: the name of a Docker volume"},
-    {ALL, "HAWSER_APP_CONNECTIONS", "^[1-9][0-9]{0,4}$", "allowed: a number from 1 to 99999"},
+        "the value must be names of Docker networks, separated by commas"},
+    {ALL, "HAWSER_VOLUME", "^[A-Za-z][A-Za-z0-9_.-]+$",
+        "the value must be the name of a Docker volume"},
+    {ALL, "HAWSER_APP_CONNECTIONS", "^[1-9][0-9]{0,4}$",
+        "the value must be a number from 1 to 99999"},
     {BOUNCER, "PGBOUNCER_PUBLISH_MODE", NULL, NULL},
     {BOUNCER, "PGBOUNCER_ENDPOINT_MODE", NULL, NULL},
-    {BOUNCER, "PGBOUNCER_REPLICAS", "^[1-8]$", "allowed: 1 to 8"},
+    {BOUNCER, "PGBOUNCER_REPLICAS", "^[1-8]$", "the value must be a number from 1 to 8"},
     {"haproxy", "HA_HTTP_CLIENT_CERT", "!^required$",
-        "the stack's HAProxy has no client certificate. Set the value to optional, or use another gateway"},
+        "the stack's HAProxy has no client certificate. Set the value to optional, or use "
+        "another gateway"},
 };
 /* clang-format on */
 
@@ -97,7 +102,7 @@ check_choice(const char *name)
     uint8_t index;
 
     if (config_parse_choice(name, get(name), v->words, &index, NULL) != HA_OK) {
-        TELL("fault %s=%s: allowed: %s", name, get(name), v->words);
+        TELL("fault %s=%s: the value must be one of: %s", name, get(name), v->words);
     }
 }
 
@@ -113,7 +118,7 @@ static void
 check_size(const char *name, const char *least, const char *examples)
 {
     if (is_set(name) && bytes_of(get(name)) < bytes_of(least)) {
-        TELL("fault %s=%s: allowed: a size such as %s, of at least %s",
+        TELL("fault %s=%s: the value must be a size such as %s, and at least %s",
              name,
              get(name),
              examples,
@@ -139,7 +144,9 @@ check_stack_name(void)
     const bool is_valid = matches(get("STACK"), "^([a-z0-9][a-z0-9_-]*)?$");
 
     if (!is_valid) {
-        TELL("die STACK=%s: allowed: a-z, 0-9, _ and -", get("STACK"));
+        TELL("die STACK=%s: the name may contain only a-z, 0-9, _ and -, and must begin with a "
+             "letter or a digit",
+             get("STACK"));
     }
     return is_valid;
 }
@@ -172,7 +179,7 @@ check_values(void)
         }
     }
     if (*get("HACTL_TZ") != '\0' && !typed_time_knows_zone(get("HACTL_TZ"))) {
-        TELL("fault HACTL_TZ=%s: no such time zone; allowed: a name such as Europe/Madrid",
+        TELL("fault HACTL_TZ=%s: unknown time zone. Use a name such as Europe/Madrid",
              get("HACTL_TZ"));
     }
     check_size("HAWSER_MEMORY", "300MB", "4GB or 1536MB");

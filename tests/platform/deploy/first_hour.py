@@ -33,7 +33,7 @@ def init_refuses_other_answers_for_a_file_that_exists():
             ("HA_BACKUP=/mnt/a\n", (), "with a different HA_BACKUP, and init never overwrites it"),
             ("NOTIFY_SECRET=mine\n", (), "with a different NOTIFY_SECRET"),
             ("HA_FAILOVER=auto\n", ("--failover", "declared"), "with a different HA_FAILOVER"),
-            ("", ("--failover", "manual"), "allowed: auto, declared"),
+            ("", ("--failover", "manual"), "must be auto or declared"),
             ("", ("--notify", "ntfy.sh/hUsH"), "a URL, none, or a file of URLs")):
         status, said = hawser_on_a_swarm(RIGHT + text, *INIT, *more)
         if status != 1 or wanted not in said or "hUsH" in said:
@@ -53,7 +53,7 @@ def the_stack_has_the_bounds_of_the_file():
     for line in ("HAWSER_MEMORY=4", "HAWSER_MEMORY=4MB", "HAWSER_MEMORY=1,5GB",
                  "HAWSER_LOG_SIZE=100"):
         status, said = hawser_on_a_swarm(f"{RIGHT}{line}\n")
-        if status != 1 or f"{line}: allowed: a size" not in said:
+        if status != 1 or f"{line}: the value must be a size" not in said:
             yield f"{line}: {status}: {said}"
 
 

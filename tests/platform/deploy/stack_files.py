@@ -85,7 +85,7 @@ def files_become_configs_that_are_named_by_their_content():
         said = hawser_on_a_swarm(text, NO_SECRETS="backup")[1]
         if "ROLE_SECRETS: the Docker secret backup does not exist" not in said:
             yield f"a missing secret: {said}"
-    if "allowed: names of Docker secrets" not in (said := hawser(RIGHT + "ROLE_SECRETS=../x")[1]):
+    if "must be names of Docker secrets" not in (said := hawser(RIGHT + "ROLE_SECRETS=../x")[1]):
         yield f"a path as a secret's name: {said}"
 
 
@@ -168,11 +168,12 @@ WRONG = (
     ("HA_BACKUP_DRILL_SQL=SELECT 5 # 3", "line 2: HA_BACKUP_DRILL_SQL: the # may begin a comment"),
     ("PGPOOL_PORT=99999", "PGPOOL_PORT=99999: the value must be a port number from 1 to 65535"),
     ("HA_PEER_PORT=5432", "HA_PEER_PORT=5432: PORT_DATABASE uses the same port"),
-    ("PGPOOL_PUBLISH_MODE=hst", "PGPOOL_PUBLISH_MODE=hst: allowed: ingress, host"),
-    ("PGPOOL_DEPLOY_MODE=globl", "PGPOOL_DEPLOY_MODE=globl: allowed: replicated, global"),
-    ("PGDATA=/data", "PGDATA=/data: not in the volume"),
-    ("PGDATA=/var/lib/postgresql", "PGDATA=/var/lib/postgresql: not in the volume"),
-    ("STACK=Big Name", "STACK=Big Name: allowed: a-z"),
+    ("PGPOOL_PUBLISH_MODE=hst", "PGPOOL_PUBLISH_MODE=hst: the value must be one of: ingress, host"),
+    ("PGPOOL_DEPLOY_MODE=globl",
+     "PGPOOL_DEPLOY_MODE=globl: the value must be one of: replicated, global"),
+    ("PGDATA=/data", "PGDATA=/data: the data must be in the volume"),
+    ("PGDATA=/var/lib/postgresql", "PGDATA=/var/lib/postgresql: the data must be in the volume"),
+    ("STACK=Big Name", "STACK=Big Name: the name may contain only a-z"),
     ("PGPOOL_ENDPOINT_MODE=dnsrr", "PGPOOL_ENDPOINT_MODE=dnsrr: Swarm's routing mesh needs"))
 
 
