@@ -57,7 +57,9 @@ die() {
 }
 say() { echo "hawser: $*"; }
 warn() { say "note: $(with_line "$*")" >&2; }
-no_answer() { die "a Docker command failed with the error above, so the work on the stack $STACK has stopped. Try again"; }
+no_answer() {
+    die "a Docker command failed with the error above, so the work on the stack $STACK has stopped. Try again"
+}
 
 # This program with a verb, as it is typed again.
 me() { echo "$0 $*${option[options]}"; }

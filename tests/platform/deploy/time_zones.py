@@ -22,7 +22,7 @@ def init_records_the_zone_for_all_managers_and_members():
                 yield f"{service} has {swarm.variables(service)}"
         if swarm.variables()["TZ"] != "Etc/UTC":
             yield "PostgreSQL and pgBackRest get another time zone"
-        said = swarm.hawser(RESTORE, "founds a new cluster", **in_zone("America/Chicago"))
+        said = swarm.hawser(RESTORE, "creates a new cluster", **in_zone("America/Chicago"))
         if "14:30:00 IST (UTC+05:30), " not in said or " ago\n" not in said:
             yield f"a manager in another zone: {said}"
 
@@ -36,7 +36,7 @@ def init_records_utc_for_a_zone_that_the_image_lacks():
 
 def an_installation_without_a_zone_keeps_that_of_the_manager():
     with rotations.deployed() as swarm:
-        said = swarm.hawser(RESTORE, "founds a new cluster", **in_zone("Europe/Madrid"))
+        said = swarm.hawser(RESTORE, "creates a new cluster", **in_zone("Europe/Madrid"))
         if "14:30:00 CEST (UTC+02:00), " not in said or " ago\n" not in said:
             yield said
         if swarm.variables()["HACTL_TZ"]:
