@@ -1336,6 +1336,10 @@ read. See *hawser-node*(8).
 *5*
 	Only for *hactl status*: the cluster has a primary, but is not ready for a failover.
 
+*6*
+	Only for *hactl status*: the cluster has a primary and is ready for a failover, but
+	applications cannot write.
+
 # EXAMPLES
 
 Show which machine is the primary:

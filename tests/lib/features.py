@@ -68,7 +68,8 @@ IN_CI = {
     "diverged commits": [
         "rejoin lost_commits_are_counted_shown_and_kept_until_they_are_discarded"],
     "replication slots": ["rejoin slots_outlive_a_switchover"],
-    "settings": ["settings a_change_reaches_every_server_by_reload"],
+    "settings": ["settings a_change_reaches_every_server_by_reload",
+                 "settings a_span_with_a_mistaken_unit_gets_a_warning_wherever_it_is_typed"],
     "settings that fit together": [
         "settings an_import_leaves_the_stock_sizes_out_of_a_new_installation"],
     "Pgpool-II and HAProxy": ["gateway every_role_logs_in_through_pgpool_until_it_is_locked",
@@ -87,6 +88,12 @@ IN_CI = {
         "gateway all_reports_of_pgpool_name_the_real_server",
         "gateway pcp_commands_change_the_table_as_they_change_pgpools_own",
         "gateway wrong_pcp_messages_change_nothing"],
+    "a pooled connection and a limit": [
+        "gateway one_client_passes_a_limit_of_one_whichever_gateway_it_has_used_before"],
+    "a session whose server is gone": [
+        "gateway sessions_get_an_error_when_the_servers_machine_is_lost"],
+    "a backup with a damaged page": [
+        "backup a_backup_with_a_damaged_page_is_restored_with_a_warning"],
     "the read port": ["gateway the_read_port_spreads_whole_sessions_behind_the_same_door"],
     "cancel requests behind one address": ["gateway a_cancel_request_works_at_either_gateway"],
     "PgBouncer": ["gateway pgbouncer_lets_in_the_roles_that_postgresql_would",
