@@ -48,14 +48,18 @@ fault() {
     echo "hawser: $(with_line "$*")" >&2
     n_faults=$((n_faults + 1))
 }
-end_if_faulty() { [ "$n_faults" -eq 0 ] || die "nothing was changed; correct this first"; }
+end_if_faulty() {
+    [ "$n_faults" -eq 0 ] || die "nothing was changed. Fix the errors above, then run this command again"
+}
 die() {
     echo "hawser: $(with_line "$*")" >&2
     exit 1
 }
 say() { echo "hawser: $*"; }
 warn() { say "note: $(with_line "$*")" >&2; }
-no_answer() { die "a Docker command failed with the error above, so the work on the stack $STACK has stopped. Try again"; }
+no_answer() {
+    die "a Docker command failed with the error above, so the work on the stack $STACK has stopped. Try again"
+}
 
 # This program with a verb, as it is typed again.
 me() { echo "$0 $*${option[options]}"; }

@@ -84,7 +84,7 @@ def an_upgrade_waits_for_a_member_and_can_be_taken_back(run):
     first.give(debs.files(run.packages(is_next=True)))
     first.shell(debs.blocks("Upgrades")[0])
     first.wait_logged(f"waiting (not in service: {third.ip})", seconds=60)
-    waits = f"Restart waits: {first.name}: not in service: {third.ip}"
+    waits = f"delaying the restart of {first.name}: not in service: {third.ip}"
     labs.wait_for("the status of another machine to show it",
                   lambda: waits in second.says("hactl status || true"), 60, every=1)
     writers.wait_acks(labs.boottime_ns(), first.ip)
@@ -115,7 +115,7 @@ def a_purge_deletes_no_data(run):
     kept = "ls -i /var/lib/postgresql/data/PG_VERSION /var/lib/hawser/key /etc/hawser/secrets/*"
     before = first.says(f"cp /etc/hawser/hawser.env .; {kept}")
     said = first.says(debs.blocks("Removing")[0])
-    check("Hawser keeps the database" in said, f"it does not say what stays: {said}")
+    check("were not removed: the database" in said, f"it does not say what stays: {said}")
     check(not first.processes() and not first.processes("hawser-pgbouncer"), "something still runs")
     lab.wait_successor(first, 20)
     first.shell(f"apt-get purge postgresql-{labs.PG_MAJOR}; test ! -e /etc/hawser/hawser.env;"
@@ -184,6 +184,6 @@ def an_upgrade_of_all_machines_costs_a_gateways_client_no_error(run):
     before = third.unit("InvocationID")
     third.give(debs.files(run.packages()))
     third.shell(debs.blocks("Upgrades")[1])
-    third.wait_logged("would not start again", seconds=60)
+    third.wait_logged("could not start with this configuration", seconds=60)
     check(third.unit("InvocationID") == before and third.is_streaming(), "it was restarted")
     frame.take_down()

@@ -38,7 +38,8 @@ def the_last_machine_takes_writes_and_gets_two_new_ones(stack, note, _is_full):
     last.shut_down()
     last.power_on()
     command = reader.next_block("").strip()
-    says(labs.wait_for("the forced failover", forced, 120, 2), "consent", "will be suspended")
+    says(labs.wait_for("the forced failover", forced, 120, 2),
+         "only one copy of the data", "will be suspended")
     stack.sql(last.ip, "INSERT INTO orders VALUES (2)", check_status=True)
     note(f"from the first command to a commit: {time.monotonic() - begun:.0f} s")
     labs.wait_for("a write through a gateway", lambda: stack.gateway(last)(
@@ -60,7 +61,7 @@ def the_last_machine_takes_writes_and_gets_two_new_ones(stack, note, _is_full):
                       180, 1)
     sshd.start(stack.lab, *lost)
     reader.edit(variables)
-    says(type_block(), "the members are as listed")
+    says(type_block(), "has applied the new member list")
     wait_gateways(stack, stack.wait_ready(last))
     sync = stack.status(last)["sync"]
     check((sync["mode"], sync["count"], sync.get("is_suspended")) == ("quorum", 1, None), sync)
