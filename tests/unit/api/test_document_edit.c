@@ -210,10 +210,10 @@ quotes_and_keywords_give_the_clean_result_or_a_cause(void **unused)
         {"[database]\na = extension=b,c", "line 2: commas"},
         {"[database]\na = owner='b'", "line 2: commas and single quotes"},
         {"[role]\n\"a = login", "line 2: the opening quote becomes part"},
-        {"[role]\n\302\240a = login", "line 2: a typographic"},
+        {"[role]\n\302\240a = login", "line 2: typographic"},
         {"[postgres]\na = \"%m [%p] \"", "line 2: the double quotes"},
         {"[postgres]\na = \"%m # \"", "line 2: the double quotes"},
-        {"[postgres]\na = \342\200\230b\342\200\231", "line 2: a typographic"},
+        {"[postgres]\na = \342\200\230b\342\200\231", "line 2: typographic"},
     };
     static const char *const REFUSED[][2] = {
         {"# a\n\n", "contains only comments"},

@@ -167,12 +167,12 @@ keys_become_variables(void **state)
         {"{\"synchronous_mode\":null}", " -[agent] HA_SYNC=off"},
         {"{\"ttl\":30}", " +[agent] HA_LEASE_MS=30000"},
         {"{\"ttl\":2}", " -[agent] HA_LEASE_MS=30000 +[agent] HA_LEASE_MS=2000"},
-        {"{\"ttl\":9223372036854775807}", "ttl: allowed"},
+        {"{\"ttl\":9223372036854775807}", "ttl must be a whole number"},
         {"{\"member_slots_ttl\":0}", "above 0"},
         {"{\"member_slots_ttl\":60,\"postgresql\":{\"use_pg_rewind\":false}}",
          " +[agent] HA_REWIND=off +[agent] HA_SLOT_TTL=60"},
         {"{\"postgresql\":null}", " -[agent] HA_REWIND=off"},
-        {"{\"postgresql\":{\"parameters\":{\"a.password\":\"********\"}}}", "write the secret"},
+        {"{\"postgresql\":{\"parameters\":{\"a.password\":\"********\"}}}", "replace it with the real secret"},
         /* clang-format on */
     };
     static struct document_store store;

@@ -288,7 +288,8 @@ the_own_address_is_the_one_listed_of_the_interfaces(void **state)
     interfaces = none;
     assert_int_equal(READ(THREE, PASSWORD), HA_EINVAL);
     assert_non_null(strstr(err.text, "none of this host's addresses (127.0.0.1 192.0.2.1)"));
-    assert_non_null(strstr(err.text, "NODE_IP set to the one of 10.0.0.1 10.0.0.2 10.0.0.3"));
+    assert_non_null(
+        strstr(err.text, "Set NODE_IP to this node's address, one of: 10.0.0.1 10.0.0.2 10.0.0.3"));
     interfaces = NULL;
 }
 
@@ -386,7 +387,7 @@ names_may_stand_in_files(void **state)
     write_file("user", "app \n", 5);
     MUST_READ(GOOD, "POSTGRES_USER_FILE=%D/user");
     assert_string_equal(config.superuser, "app");
-    assert_non_null(strstr(config.warnings[0], "POSTGRES_USER_FILE: the blanks"));
+    assert_non_null(strstr(config.warnings[0], "POSTGRES_USER_FILE: spaces around the value"));
 }
 
 static void
@@ -543,7 +544,7 @@ static const struct {
     const char *text; /* in the error, at its start unless it begins with '*' */
 } BAD[] = {
     /* clang-format off */
-    {{"NODE_IP=10.0.0.1", PASSWORD}, "PRIMARY_IP is not set; allowed:"},
+    {{"NODE_IP=10.0.0.1", PASSWORD}, "PRIMARY_IP is not set. Set it to"},
     {{GOOD, "PRIMARY_IP="}, "PRIMARY_IP is not set"},
     {{GOOD, "PRIMARY_IP=db1"}, "PRIMARY_IP=db1: not the IP address of a host; allowed:"},
     {{GOOD, "PRIMARY_IP=0.0.0.0"}, "PRIMARY_IP=0.0.0.0: not the IP address of a host"},
@@ -557,40 +558,41 @@ static const struct {
     {{GOOD, "STANDBY_OF=10.0.1.1", "HA_OTHER_SITE=10.0.1.2"}, "STANDBY_OF and HA_OTHER_SITE both"},
     {{GOOD, "WITNESS_IPS=10.0.0.3"}, "WITNESS_IPS: 10.0.0.3 is listed in another variable"},
     {{GOOD, "WITNESS_IPS=10.0.1.1 10.0.1.2 10.0.1.3 10.0.1.4 10.0.1.5 10.0.1.6 10.0.1.7"},
-     "WITNESS_IPS: too many members"},
+     "WITNESS_IPS: cannot add 10.0.1.7, because there would be too many"},
     {{GOOD, "REPLICAS_IP=1.1.1.1,1.1.1.2,1.1.1.3,1.1.1.4,1.1.1.5,1.1.1.6,1.1.1.7,1.1.1.8,1.1.1.9,"
             "1.1.1.10"},
-     "REPLICAS_IP: too many members with 1.1.1.9; allowed: at most 9 in all that vote"},
+     "REPLICAS_IP: cannot add 1.1.1.9, because there would be too many voting members; allowed: "
+     "at most 9"},
     {{GOOD, "READER_IPS=10.0.0.3"}, "READER_IPS: 10.0.0.3 is listed in another variable"},
     {{GOOD, "NODE_IP=10.0.0.4"}, "NODE_IP=10.0.0.4: not one of the members; allowed: 10.0.0.1 "},
     {{GOOD, "NODE_IP=me"}, "NODE_IP=me: not the IP address"},
-    {{GOOD, "POSTGRES_PRIMARY_NODE=db2"}, "POSTGRES_PRIMARY_NODE=db2: that is 10.0.0.2, but PRIMARY_IP=10.0.0.1;"},
+    {{GOOD, "POSTGRES_PRIMARY_NODE=db2"}, "POSTGRES_PRIMARY_NODE=db2 has the address 10.0.0.2, but PRIMARY_IP=10.0.0.1;"},
     {{GOOD, "POSTGRES_PRIMARY_NODE=elsewhere"}, "POSTGRES_PRIMARY_NODE=elsewhere: it resolves to 192.0.2.9; allowed:"},
     {{GOOD, "POSTGRES_PRIMARY_NODE=typo"}, "POSTGRES_PRIMARY_NODE=typo: Name or service not known"},
-    {{GOOD, "PORT_DATABASE=0"}, "PORT_DATABASE=0: out of bounds; allowed: 1 to 65535"},
+    {{GOOD, "PORT_DATABASE=0"}, "PORT_DATABASE=0: out of range; allowed: 1 to 65535"},
     {{GOOD, "PORT_DATABASE=5432x"}, "PORT_DATABASE=5432x: not a whole number"},
     {{GOOD, "PORT_DATABASE=-5"}, "PORT_DATABASE=-5: not a whole number"},
-    {{GOOD, "PORT_DATABASE=65536"}, "PORT_DATABASE=65536: out of bounds"},
+    {{GOOD, "PORT_DATABASE=65536"}, "PORT_DATABASE=65536: out of range"},
     {{GOOD, "HA_PEER_PORT=5432"}, "PORT_DATABASE=5432, HA_PEER_PORT=5432, HA_HTTP_PORT=8008: two are equal;"},
     {{GOOD, "HA_HTTP_PORT=7420"}, "PORT_DATABASE=5432, HA_PEER_PORT=7420, HA_HTTP_PORT=7420: two are equal;"},
     {{GOOD, "HA_LISTEN=192.0.2.55"}, "HA_LISTEN=192.0.2.55: not an address of this host; allowed:"},
-    {{GOOD, "HA_FAILOVR=auto"}, "HA_FAILOVR: no such variable; is HA_FAILOVER meant? allowed:"},
-    {{GOOD, "HA_NOTHING_LIKE_IT=1"}, "HA_NOTHING_LIKE_IT: no such variable; allowed:"},
-    {{GOOD, "HA_SYNC_FILE=/x"}, "HA_SYNC_FILE: no such variable; is HA_SYNC meant?"},
-    {{GOOD, "POSTGRESQL_CONFIG=a=1"}, "POSTGRESQL_CONFIG: no such variable; is POSTGRESQL_CONF meant?"},
-    {{GOOD, "POSTGRES_PASWORD=" SECRET}, "POSTGRES_PASWORD: no such variable; is POSTGRES_PASSWORD meant?"},
-    {{GOOD, "REPLICA_IP=10.0.0.4"}, "REPLICA_IP: no such variable; is REPLICAS_IP meant?"},
-    {{GOOD, "HA_FAILOVER=yes"}, "HA_FAILOVER=yes: unknown; allowed: declared, auto"},
-    {{GOOD, "HA_START_TIMEOUT_MS=4999"}, "HA_START_TIMEOUT_MS=4999: out of bounds; allowed: 5000 to 86400000"},
-    {{GOOD, "HA_LEASE_MS=499"}, "HA_LEASE_MS=499: out of bounds; allowed: 500 to 60000"},
-    {{GOOD, "HA_LEASE_MS=99999999999999999999999"}, "HA_LEASE_MS=99999999999999999999999: out of bounds"},
-    {{GOOD, "HA_ON_CRASH=panic"}, "HA_ON_CRASH=panic: unknown; allowed: default, failover, restart"},
-    {{GOOD, "HA_PAUSE=wait"}, "HA_PAUSE=wait: unknown; allowed: go, call-off"},
-    {{GOOD, "HA_PAUSE=call-off", "HA_PAUSE_MS=0"}, "HA_PAUSE=call-off: no gateway is asked with HA_PAUSE_MS=0; allowed: go"},
-    {{GOOD, "HA_RETURN=soon"}, "HA_RETURN=soon: unknown; allowed: quiet, now, never"},
-    {{GOOD, "HA_ON_STOP=now"}, "HA_ON_STOP=now: unknown; allowed: handover, stop"},
+    {{GOOD, "HA_FAILOVR=auto"}, "HA_FAILOVR: unknown variable; did you mean HA_FAILOVER? allowed:"},
+    {{GOOD, "HA_NOTHING_LIKE_IT=1"}, "HA_NOTHING_LIKE_IT: unknown variable; allowed:"},
+    {{GOOD, "HA_SYNC_FILE=/x"}, "HA_SYNC_FILE: unknown variable; did you mean HA_SYNC?"},
+    {{GOOD, "POSTGRESQL_CONFIG=a=1"}, "POSTGRESQL_CONFIG: unknown variable; did you mean POSTGRESQL_CONF?"},
+    {{GOOD, "POSTGRES_PASWORD=" SECRET}, "POSTGRES_PASWORD: unknown variable; did you mean POSTGRES_PASSWORD?"},
+    {{GOOD, "REPLICA_IP=10.0.0.4"}, "REPLICA_IP: unknown variable; did you mean REPLICAS_IP?"},
+    {{GOOD, "HA_FAILOVER=yes"}, "HA_FAILOVER=yes: unknown value; allowed: declared, auto"},
+    {{GOOD, "HA_START_TIMEOUT_MS=4999"}, "HA_START_TIMEOUT_MS=4999: out of range; allowed: 5000 to 86400000"},
+    {{GOOD, "HA_LEASE_MS=499"}, "HA_LEASE_MS=499: out of range; allowed: 500 to 60000"},
+    {{GOOD, "HA_LEASE_MS=99999999999999999999999"}, "HA_LEASE_MS=99999999999999999999999: out of range"},
+    {{GOOD, "HA_ON_CRASH=panic"}, "HA_ON_CRASH=panic: unknown value; allowed: default, failover, restart"},
+    {{GOOD, "HA_PAUSE=wait"}, "HA_PAUSE=wait: unknown value; allowed: go, call-off"},
+    {{GOOD, "HA_PAUSE=call-off", "HA_PAUSE_MS=0"}, "HA_PAUSE=call-off has no effect with HA_PAUSE_MS=0"},
+    {{GOOD, "HA_RETURN=soon"}, "HA_RETURN=soon: unknown value; allowed: quiet, now, never"},
+    {{GOOD, "HA_ON_STOP=now"}, "HA_ON_STOP=now: unknown value; allowed: handover, stop"},
     {{GOOD, "POSTGRES_INITDB_WALDIR=/wal"}, "POSTGRES_INITDB_WALDIR=/wal: not supported"},
-    {{GOOD, "POSTGRES_HOST_AUTH_METHOD=trust"}, "POSTGRES_HOST_AUTH_METHOD=trust: unknown; allowed: scram-sha-256, md5"},
+    {{GOOD, "POSTGRES_HOST_AUTH_METHOD=trust"}, "POSTGRES_HOST_AUTH_METHOD=trust: unknown value; allowed: scram-sha-256, md5"},
     {{GOOD, "HA_SYNC_COUNT=1"}, "HA_SYNC_COUNT=1: it has no effect without HA_SYNC"},
     {{GOOD, "HA_SYNC=on", "HA_SYNC_COUNT=3"}, "HA_SYNC_COUNT=3: "},
     {{GOOD, "HA_JOIN=on", "HA_SYNC=strict", "HA_SYNC_COUNT=3"}, "HA_SYNC_COUNT=3: "},
@@ -601,32 +603,32 @@ static const struct {
     {{GOOD, "HA_MAX_LAG=99999999999999GB"}, "HA_MAX_LAG=99999999999999GB: not a size"},
     {{GOOD, "HA_DECLARATION=v2"}, "HA_DECLARATION=v2: not a whole number"},
     {{GOOD, "HA_BOOT_GRACE_MS=1x"}, "HA_BOOT_GRACE_MS=1x: not a whole number"},
-    {{GOOD, "HA_LOG_LEVEL=all"}, "HA_LOG_LEVEL=all: unknown; allowed: error, warn, info, debug"},
-    {{GOOD, "HA_LOG_FORMAT=xml"}, "HA_LOG_FORMAT=xml: unknown; allowed: plain, json"},
+    {{GOOD, "HA_LOG_LEVEL=all"}, "HA_LOG_LEVEL=all: unknown value; allowed: error, warn, info, debug"},
+    {{GOOD, "HA_LOG_FORMAT=xml"}, "HA_LOG_FORMAT=xml: unknown value; allowed: plain, json"},
     {{GOOD, "HA_HTTP_TLS=yes"}, "HA_HTTP_TLS=yes"},
     {{GOOD, "HA_HTTP_CLIENT_CERT=none"}, "HA_HTTP_CLIENT_CERT=none"},
     {{GOOD, "HA_HTTP_NETWORKS=lan"}, "HA_HTTP_NETWORKS: lan is not a network"},
-    {{GOOD, "HA_HTTP_OPERATORS=alice,*"}, "HA_HTTP_OPERATORS: * is not the name of a client"},
-    {{GOOD, "HA_HTTP_OBSERVERS=10.0.0.1"}, "HA_HTTP_OBSERVERS: 10.0.0.1 is not the name of a"},
-    {{GOOD, "HA_SCOPE=a\"b"}, "HA_SCOPE=a\"b: not a name; allowed:"},
-    {{GOOD, "HA_STATE_DIR=state"}, "HA_STATE_DIR=state: not absolute"},
+    {{GOOD, "HA_HTTP_OPERATORS=alice,*"}, "HA_HTTP_OPERATORS: * is not a valid name for a client"},
+    {{GOOD, "HA_HTTP_OBSERVERS=10.0.0.1"}, "HA_HTTP_OBSERVERS: 10.0.0.1 is not a valid name"},
+    {{GOOD, "HA_SCOPE=a\"b"}, "HA_SCOPE=a\"b: invalid name; allowed:"},
+    {{GOOD, "HA_STATE_DIR=state"}, "HA_STATE_DIR=state: not an absolute path"},
     {{GOOD, "HA_CLIENT_NETWORKS=10.0.0.0/33"}, "HA_CLIENT_NETWORKS: 10.0.0.0/33 is not a network"},
-    {{GOOD, "REPLICATION_USER=postgres"}, "REPLICATION_USER=postgres: the same as POSTGRES_USER"},
-    {{GOOD, "REPLICATION_USER=pg_r"}, "REPLICATION_USER=pg_r: PostgreSQL keeps names with pg_"},
-    {{GOOD, "POSTGRES_USER=pg_admin"}, "POSTGRES_USER=pg_admin: PostgreSQL keeps names with pg_"},
-    {{GOOD, "PGDATA=/a", "HA_STATE_DIR=/a/b"}, "PGDATA=/a: HA_STATE_DIR=/a/b lies in it"},
+    {{GOOD, "REPLICATION_USER=postgres"}, "REPLICATION_USER=postgres: must differ from POSTGRES_USER"},
+    {{GOOD, "REPLICATION_USER=pg_r"}, "REPLICATION_USER=pg_r: PostgreSQL reserves names that begin with pg_"},
+    {{GOOD, "POSTGRES_USER=pg_admin"}, "POSTGRES_USER=pg_admin: PostgreSQL reserves names that begin with pg_"},
+    {{GOOD, "PGDATA=/a", "HA_STATE_DIR=/a/b"}, "PGDATA=/a: HA_STATE_DIR=/a/b is inside it"},
     {{GOOD, "POSTGRES_USER=a234567890123456789012345678901234567890123456789012345678901234"},
      "POSTGRES_USER=a234567890123456789012345678901234567890...: too long"},
-    {{GOOD, "HA_FENCE=maybe"}, "HA_FENCE=maybe: unknown; allowed: on, off"},
-    {{GOOD, "HA_STANDBY_READS=new"}, "HA_STANDBY_READS=new: unknown; allowed: any, fresh"},
+    {{GOOD, "HA_FENCE=maybe"}, "HA_FENCE=maybe: unknown value; allowed: on, off"},
+    {{GOOD, "HA_STANDBY_READS=new"}, "HA_STANDBY_READS=new: unknown value; allowed: any, fresh"},
     {{GOOD, "HA_STANDBY_READS=fresh", "HA_FENCE=off"},
-     "HA_STANDBY_READS=fresh: with HA_FENCE=off a deposed primary could answer; allowed: any, or "
-     "HA_FENCE=on"},
-    {{GOOD, "HA_PG_BIN=/nowhere"}, "HA_PG_BIN=/nowhere: no program `postgres` in it"},
+     "HA_STANDBY_READS=fresh needs the fence, because without it a former primary could report "
+     "outdated data as current; allowed: HA_STANDBY_READS=any, or HA_FENCE=on"},
+    {{GOOD, "HA_PG_BIN=/nowhere"}, "HA_PG_BIN=/nowhere: this directory does not contain the program `postgres`"},
     {{GOOD, "HA_PG_USER=root"}, "HA_PG_USER=root: PostgreSQL refuses to run as root; allowed:"},
     {{GOOD, "HA_PG_USER=nobody-here"}, "HA_PG_USER=nobody-here: no such user"},
     {{GOOD, "HA_INITDB_SCRIPTS=/nowhere"}, "HA_INITDB_SCRIPTS=/nowhere: No such file"},
-    {{GOOD, "POSTGRES_PASSWORD="}, "POSTGRES_PASSWORD_FILE is not set; allowed:"},
+    {{GOOD, "POSTGRES_PASSWORD="}, "POSTGRES_PASSWORD_FILE is not set. Set it to"},
     {{GOOD, "POSTGRES_PASSWORD_FILE=%D/pass"}, "POSTGRES_PASSWORD and POSTGRES_PASSWORD_FILE="},
     {{GOOD, "POSTGRES_PASSWORD=a\nb"}, "POSTGRES_PASSWORD: more than one line"},
     {{GOOD, "HA_CLUSTER_SECRET_FILE=%D/absent"}, "*absent: cannot be read: No such file"},
@@ -637,6 +639,13 @@ static const struct {
     {{GOOD, "REPLICATION_PASSWORD_FILE=%D/long"}, "*/long: too long"},
     /* clang-format on */
 };
+
+static bool
+says_what_is_allowed(const char *text)
+{
+    return strstr(text, "allowed") != NULL || strstr(text, ". Set it to ") != NULL ||
+           strstr(text, ". Unset it") != NULL;
+}
 
 static void
 a_bad_environment_is_refused_by_name_and_with_what_is_allowed(void **state)
@@ -658,7 +667,7 @@ a_bad_environment_is_refused_by_name_and_with_what_is_allowed(void **state)
         if (rc == HA_OK || at == NULL || (!is_anywhere && at != err.text)) {
             fail_msg("row %zu: rc %d \"%s\", wanted \"%s\"", i, rc, err.text, BAD[i].text);
         }
-        if (strstr(err.text, SECRET) != NULL || strstr(err.text, "allowed") == NULL) {
+        if (strstr(err.text, SECRET) != NULL || !says_what_is_allowed(err.text)) {
             fail_msg("row %zu: \"%s\" tells a secret, or not what is allowed", i, err.text);
         }
         assert_false(holds(&config, sizeof config, SECRET));
@@ -725,7 +734,7 @@ a_variable_that_is_set_twice_is_refused(void **state)
     const int rc = config_from_env(&config, NULL, &err);
     environ = before;
     assert_int_equal(rc, HA_EINVAL);
-    assert_string_equal(err.text, "HA_SYNC is set twice; allowed: once");
+    assert_string_equal(err.text, "HA_SYNC is set twice; remove one of the two");
 }
 
 static void

@@ -81,34 +81,34 @@ what_is_wrong_is_refused_with_words(void **unused)
         {B "/delay=99999999999999999999s", "up to 20d"},
         {B "/delay=1d", "less than HA_SLOT_TTL, which is 86400 s"},
         {B "/delay=1h primary/HA_SLOT_TTL=600", "which is 600 s"},
-        {B "/delay=1h " B "/noloadbalance=false", "always noloadbalance"},
-        {B "/delay=1h " B "/clonefrom=true", "never copied"},
-        {B "/upstream=" C " " B "/label.nofailover=off", "always nofailover"},
-        {B "/delay=1h " B "/clonefrom=ON", "never copied"},
-        {B "/nosync=True " C "/nosync=On all/HA_SYNC=Quorum", "could wait indefinitely"},
+        {B "/delay=1h " B "/noloadbalance=false", "always has the tag noloadbalance"},
+        {B "/delay=1h " B "/clonefrom=true", "cannot be the source of a copy"},
+        {B "/upstream=" C " " B "/label.nofailover=off", "always has the tag nofailover"},
+        {B "/delay=1h " B "/clonefrom=ON", "cannot be the source of a copy"},
+        {B "/nosync=True " C "/nosync=On all/HA_SYNC=Quorum", "could block commits indefinitely"},
         {B "/upstream=n3", "upstream=n3"},
         {B "/upstream=" W, "a member with a database"},
         {B "/upstream=" B, "leads back"},
         {A "/upstream=" B " " B "/upstream=" C " " C "/label.upstream=" B, "leads back"},
-        {B "/upstream=" C " " C "/delay=1h", "10.0.0.3 is delayed"},
-        {B "/nosynch=true", "is nosync meant?"},
-        {B "/replicatefrom=n1", "called upstream"},
+        {B "/upstream=" C " " C "/delay=1h", "10.0.0.3 is a delayed standby"},
+        {B "/nosynch=true", "did you mean nosync?"},
+        {B "/replicatefrom=n1", "calls this tag upstream"},
         {B "/Zone=a", "a-z, 0-9"},
         {B "/zone=", "1 to 64 bytes"},
-        {W "/nosync=true", "a witness has no database"},
+        {W "/nosync=true", "does not apply to a witness"},
         {"10.0.0.9/zone=a", "not a member"},
-        {"all/zone=a", "belongs to one member"},
-        {B "/nosync=true " C "/delay=1h all/HA_SYNC=quorum", "could wait indefinitely"},
+        {"all/zone=a", "must belong to one member"},
+        {B "/nosync=true " C "/delay=1h all/HA_SYNC=quorum", "could block commits indefinitely"},
         {"all/HA_LOG_LEVEL=loud", "error, warn, info"},
         {"all/HA_LOG_LEVEL=", "empty"},
-        {"all/HA_LOG_LEVL=info", "is HA_LOG_LEVEL meant?"},
-        {"all/HA_LAPSE_MS=1", "cannot change while the agent runs"},
-        {"all/HA_CLUSTER_SECRET=x", "cannot change while the agent runs"},
+        {"all/HA_LOG_LEVL=info", "did you mean HA_LOG_LEVEL?"},
+        {"all/HA_LAPSE_MS=1", "cannot be changed while the agent runs"},
+        {"all/HA_CLUSTER_SECRET=x", "cannot be changed while the agent runs"},
         {B "/HA_NOSYNC=on", "hactl tags set"},
-        {"standby/HA_FAILOVER=auto", "the same for all members"},
+        {"standby/HA_FAILOVER=auto", "the same on all members"},
         {"all/HA_SYNC_COUNT=1", "no effect without HA_SYNC"},
         {"all/HA_SYNC=on all/HA_SYNC_COUNT=3", "less than the number"},
-        {"all/HA_PAUSE=call-off " C "/HA_PAUSE_MS=0", "no gateway is asked"},
+        {"all/HA_PAUSE=call-off " C "/HA_PAUSE_MS=0", "has no effect with HA_PAUSE_MS=0"},
         {"all/HA_CLIENT_NETWORKS=10.0.0.0/33", "HA_CLIENT_NETWORKS"},
     };
 
@@ -179,7 +179,7 @@ fresh_reads_cannot_be_declared_without_the_fence(void **unused)
     (void)unused;
     declare("all/HA_STANDBY_READS=fresh");
     running.is_fence_off = true;
-    expect_refusal(judge(&EMPTY), "fresh reads", "HA_FENCE=off");
+    expect_refusal(judge(&EMPTY), "fresh reads", "needs the fence");
     running.is_fence_off = false;
 }
 
@@ -188,10 +188,12 @@ a_new_setting_waits_for_its_level_and_a_stored_one_hinders_nothing(void **unused
 {
     (void)unused;
     declare("all/HA_DIVERGED=data all/HA_LOG_LEVEL=warn");
-    expect_refusal(config_level_check(5, &EMPTY, &doc, &err), "5", "data: it needs level 6");
+    expect_refusal(
+        config_level_check(5, &EMPTY, &doc, &err), "5", "data: this needs protocol version 6");
     assert_int_equal(config_level_check(6, &EMPTY, &doc, &err), HA_OK);
     declare(B "/HA_DIVERGED=auto all/HA_OF_A_LATER_VERSION=1");
-    expect_refusal(config_level_check(6, &EMPTY, &doc, &err), "6", "auto: it needs level 7");
+    expect_refusal(
+        config_level_check(6, &EMPTY, &doc, &err), "6", "auto: this needs protocol version 7");
     assert_int_equal(config_level_check(7, &EMPTY, &doc, &err), HA_OK);
     assert_int_equal(config_level_check(5, &doc, &doc, &err), HA_OK);
     assert_int_equal(judge(&doc), HA_OK);
@@ -266,10 +268,10 @@ a_wrong_file_is_refused_with_its_line(void **unused)
 {
     static const char *const ROWS[][2] = {
         {"\nHA_KEEP_OLD", "line 2: allowed: NAME=value"},
-        {"HA_KEEP_OLD=", "line 1: allowed: NAME=value"},
+        {"HA_KEEP_OLD=", "line 1: the value is empty"},
         {"HA_KEEP_OLD=1\n#\nHA_KEEP_OLD=1\n", "line 3: HA_KEEP_OLD is set twice"},
         {"HA_LEASE_MS=3000", "hactl settings set"},
-        {"PGDATA=/x", "cannot change"},
+        {"PGDATA=/x", "cannot be changed"},
         {"=1", "line 1: allowed: NAME=value"},
         {"HA_PAUSE=x\r\nA\r\nB", "line 1: HA_PAUSE=x: unknown"},
         {"HA_PAUSE=x\r\nA\r\nB", "also line 2 and line 3: allowed: NAME=value"},
@@ -293,7 +295,7 @@ labels_are_judged_before_a_deployment(void **unused)
         {B "/zone", "ADDRESS/NAME=VALUE"},
         {B "/zone= " C "/zone=a", "ADDRESS/NAME=VALUE"},
         {"/=", "ADDRESS/NAME=VALUE"},
-        {B "/zone=a " B "/zone=b", "two labels set it"},
+        {B "/zone=a " B "/zone=b", "is set by two labels"},
         {B "/upstream=" C " " C "/upstream=" B, "leads back"},
     };
 

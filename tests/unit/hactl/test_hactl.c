@@ -468,14 +468,14 @@ waiting_has_an_end(void **state)
     agents[0].n_looks = agents[1].n_looks = 0;
     ASK(&said, "switchover", "n2", "--timeout", "0.4");
     check_status(&said, EXIT_NO);
-    assert_memory_equal(said.err, "hactl: not yet: ", 16);
+    assert_memory_equal(said.err, "hactl: not finished: ", 21);
     /* Before the request, after it, and at the end: in between one agent is enough. */
     assert_true(agents[0].n_looks <= 3 || agents[1].n_looks <= 3);
     show(&agents[0], "status_founding.json");
     show(&agents[1], "status_founding.json");
     ASK(&said, "declare", "n1", "--wait", "--timeout", "0.2");
     check_status(&said, EXIT_UNREACHABLE);
-    assert_non_null(strstr(said.err, "no cluster yet"));
+    assert_non_null(strstr(said.err, "have not created the cluster yet"));
 }
 
 static void

@@ -193,7 +193,7 @@ static const struct row ROWS[] = {
     {"a rebuild of a silent member is over", n3_rebuilds_and_is_silent, 265, COMMAND_REBUILD, N3, "10.0.0.3 has not responded"},
     {"a moment's silence ends no rebuild", n3_rebuilds_and_is_silent_for_a_moment, 200, 0, 0, ""},
     {"a new leader has not listened long enough", n3_rebuilds_and_the_leader_is_new, 200, 0, 0, ""},
-    {"a removed leader decides nothing", the_leader_was_removed, 262, 0, 0, "no member"},
+    {"a removed leader decides nothing", the_leader_was_removed, 262, 0, 0, "no longer a member"},
     /* clang-format on */
 };
 
