@@ -67,7 +67,8 @@ def a_new_password_reaches_each_secret_after_any_interruption():
         check((url["File"]["UID"], url["File"]["Mode"]) == ("7", 0o440), url)
         check(len(swarm.names("shop")) == 4, swarm.names("shop"))
         check(swarm.value("hawser_password_blog") == of_blog, "another application's has changed")
-        check("these services: web." in swarm.hawser("app remove shop"), "web is not named")
+        check("these services use them: web." in swarm.hawser("app remove shop"),
+              "web is not named")
         swarm.hawser("app remove blog")
         check(not swarm.names("blog"), swarm.names("blog"))
     return ()

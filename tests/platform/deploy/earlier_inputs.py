@@ -78,7 +78,7 @@ def a_value_in_another_encoding_stays_as_it_was_deployed():
         swarm.write("env", (MEMBERS + lines.format("\udcf1")).encode(errors="surrogateescape"))
         yield from says(swarm.hawser("deploy"), "no task restarts", "not UTF-8")
         swarm.write("env", f"{MEMBERS}POSTGRES_DB=ni\xf1o\n".encode("latin-1"))
-        swarm.hawser("deploy", "not UTF-8")
+        swarm.hawser("deploy", "not valid UTF-8")
 
 
 def a_notification_url_with_an_unused_part_is_an_error_only_for_init():
