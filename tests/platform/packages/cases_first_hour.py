@@ -295,7 +295,7 @@ def awkward_swarm(lab, reader):
     second.exec("umount", shared)
     said = reader.shell(init)
     for text in ("docker node promote", "public address of n2,", "--dispatcher-heartbeat 10s",
-                 "new commits are on one machine only"):
+                 "new commits are stored on only one machine"):
         check(text in said, f"no {text!r} in: {said}")
     check(lines_of_file(reader).items() >= {**shipped.starting(2, 1), "HAWSER_MEMORY": "2GB",
                                             "PGPOOL_NUM_INIT_CHILDREN": "50"}.items(), "the file")
