@@ -146,7 +146,7 @@ bytes_in(const char *printed)
 static bool
 shows_no_loss(const char *printed)
 {
-    return printed[0] == 0 || strstr(printed, "no acknowledged commit") == printed ||
+    return printed[0] == 0 || strstr(printed, "A switchover will not lose") == printed ||
            (strstr(printed, "nothing") == printed &&
             strstr(printed, "nothing was changed") != printed);
 }
