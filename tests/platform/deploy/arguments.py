@@ -14,7 +14,7 @@ def a_command_refuses_what_it_would_not_use():
                 ("app restore shop --time 10 minutes ago", "--time '10 minutes ago'"),
                 ("restore saved.tar.gz --latest --force", "'saved.tar.gz'"),
                 ("deploy other.env", "'other.env'"), ("check other.env", "'other.env'"),
-                ("distribute node2", "'node2'"), ("secrets pooler", "'pooler'"),
+                ("deploy 192.0.2.12", "'192.0.2.12'"), ("deploy HA_SYNC=on", "'HA_SYNC=on'"),
                 ("secrets --from file", "--from"), ("deploy --undo", "--undo"),
                 ("update --undo", "--undo"), ("restore --latest --force --undo", "--undo"),
                 ("upgrade 18 --step", "--step")):
@@ -25,8 +25,9 @@ def a_command_refuses_what_it_would_not_use():
 
 def scripts_with_harmless_arguments_keep_working():
     with rotations.deployed() as swarm:
-        if "'shop'" not in (said := swarm.hawser("deployed shop")):
-            yield f"there is no warning: {said}"
+        for verb in "deployed", "check", "deploy", "secrets":
+            if "ignores the argument 'shop'" not in (said := swarm.hawser(f"{verb} shop")):
+                yield f"{verb} gives no warning: {said}"
         # A script's empty variable in quotes becomes an empty argument.
         if (done := swarm.run("check", "", "--env", swarm.dir / "env")).returncode != 0:
             yield done.stderr
