@@ -82,7 +82,7 @@ check_members(const char *primary, const char *members, const char *readers)
     }
     for (char **a = items(eligible); *a != NULL; a++) {
         if (!names_contain(listed, *a)) {
-            TELL("say note: node %s is not listed as a member%s, so its database task will only "
+            TELL("say note: node %s is not listed as a member%s: its database task will only "
                  "wait. Add the node to the member list, or exclude it with: docker node update "
                  "--label-add database=false NODE",
                  *a,

@@ -251,7 +251,7 @@ add_counter(const struct finder *f, const char *noun, const struct outlook_count
     put_u64(w->facts, "age", c->age);
     say(w->what,
         "%" PRIu64 "%% of the %s IDs are used; PostgreSQL stops accepting writes shortly before "
-                   "they run out (wraparound)",
+        "they run out (wraparound)",
         c->age * 100 / OUTLOOK_WRAPAROUND_AGE,
         noun);
     say(w->to_do,
