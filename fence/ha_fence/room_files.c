@@ -38,20 +38,20 @@
 static bool
 is_unlogged_file(int fd)
 {
-    char link[32];
-    char path[MAXPGPATH];
+    char fd_path[32];
+    char target[MAXPGPATH];
 
-    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-    const ssize_t len = readlink(link, path, sizeof path - sizeof "_init");
+    snprintf(fd_path, sizeof fd_path, "/proc/self/fd/%d", fd);
+    const ssize_t len = readlink(fd_path, target, sizeof target - sizeof "_init");
 
-    path[Max(len, 0)] = '\0';
-    char *slash = strrchr(path, '/');
+    target[Max(len, 0)] = '\0';
+    char *slash = strrchr(target, '/');
 
     if (slash == NULL || slash[1] == 't') {
         return slash != NULL;
     }
     memcpy(slash + 1 + strspn(slash + 1, "0123456789"), "_init", sizeof "_init");
-    return access(path, F_OK) == 0;
+    return access(target, F_OK) == 0;
 }
 
 /* A new unlogged index gets its _init file only after the build, but the build writes no WAL. */

@@ -78,7 +78,8 @@ client_start_dump(const struct app *app, const char *option, int out)
                                   "pg_database WHERE datname = $1",
                                   app->name));
     char program[PATH_MAX];
-    const char *const argv[] = {program, "--no-password", DUMP_TIMEOUTS, encoding, option, NULL};
+    const char *timeouts = DUMP_TIMEOUTS;
+    const char *const argv[] = {program, "--no-password", timeouts, encoding, option, NULL};
 
     client_find(app, "pg_dump", program);
     export_login(app, PQuser(app->control.conn), app->name);

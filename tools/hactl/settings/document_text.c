@@ -520,14 +520,15 @@ document_parse(const char *text, size_t len, json_t **page, struct err *err)
 bool
 document_is_cut_off(const json_t *parsed, const json_t *original)
 {
-    const char *text = picture_text(parsed, "unfinished");
+    const char *beginning = picture_text(parsed, "unfinished");
     char *printed = NULL;
     size_t size;
     FILE *to = MUST(open_memstream(&printed, &size));
 
     document_print(original, to);
     REQUIRE(fclose(to) == 0, "there is memory");
-    const char *rest = text[0] != 0 && text_begins(printed, text) ? printed + strlen(text) : "";
+    const char *rest =
+        beginning[0] != 0 && text_begins(printed, beginning) ? printed + strlen(beginning) : "";
     const size_t n_in_line = strcspn(rest, "\n");
     const bool is_cut_off = n_in_line > 0 && rest[n_in_line + 1] != 0;
 
