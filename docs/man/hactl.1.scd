@@ -673,8 +673,8 @@ input or standard error is not a terminal, for example in a script, *hactl* does
 	NODE NAME=VALUE...` or `hactl tags unset NODE NAME...`. Changes take effect immediately.
 
 	Three tags affect failover and commits. The tag `nofailover=true` prevents a standby from
-	becoming the primary, and a higher `priority` makes it the preferred next primary. With
-	\`nosync=true`, commits never wait for that standby.
+	becoming the primary. Among standbys that are otherwise equally suitable, the one with the
+	highest `priority` takes over. With `nosync=true`, commits never wait for that standby.
 
 	Other tags affect replication and reads. With `noloadbalance=true`, a standby gets no read
 	queries, and with `clonefrom=true`, new standbys copy their data from it. The tag
