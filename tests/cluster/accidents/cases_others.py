@@ -30,9 +30,9 @@ def an_application_that_leaks_sessions_is_limited_or_named(run):
         with contextlib.suppress(psycopg.OperationalError):
             for _ in range(16):
                 leak()
-        status = site.wait_status("the role shop has")
+        status = site.wait_status("role shop has")
         first = status.partition("\n")[0]
-        check("the role shop has" in first and not first.startswith("Writes work"), status)
+        check("role shop has" in first and not first.startswith("Writes work"), status)
         advice.follow(site.lab, "gateways_full", before=lambda _: leaked.close())
 
 

@@ -82,7 +82,7 @@ def unknown_library(case):
 def huge_pages_demanded(case):
     """huge_pages=on where the machine has none, and a restart."""
     set_and_restart(case, "huge_pages = on", "shared_buffers = '64MB'")
-    case.says("set aside: huge_pages\n", 30)
+    case.says("not applied: huge_pages\n", 30)
     frame.check(case.ask(case.primary, "SHOW shared_buffers") == "64MB", "a good value was lost")
     case.reset("huge_pages", "shared_buffers")
     labs.wait_for("its line to go", lambda: "is not applied" not in case.lab.hactl("status").stdout)
@@ -108,7 +108,7 @@ def another_port(case):
 def encryption_without_certificate(case):
     """ssl_ca_file names no file, and a restart."""
     set_and_restart(case, "ssl_ca_file = '/nowhere.crt'")
-    case.says("set aside: ssl_ca_file\n", 30)
+    case.says("not applied: ssl_ca_file\n", 30)
     yield
     case.reset("ssl_ca_file")
 

@@ -50,7 +50,7 @@ def switchovers_in_a_row_lose_nothing(run):
 
 def handover_is_decided(node, before):
     said = node.log_text()[before:]
-    return "switchover canceled" in said or "stepping down: handover" in said
+    return "switchover canceled" in said or "stepping down as the primary: handover" in said
 
 
 @scenario

@@ -173,7 +173,7 @@ def what_the_last_mile_leaves_is_said(run):
     rows, reign = lag.outcome()
     left, new = reign["left_bytes"], lab.primary()
     check(rows == 0 and reign["carried_bytes"] == 1 << 20 and left > 1 << 23, f"{rows}, {reign}")
-    check(f"left {left} bytes" in lab.hactl("status").stdout, "the status is silent")
+    check(f"final {left} bytes" in lab.hactl("status").stdout, "the status is silent")
     history = json.loads(lab.hactl("history", "--json").stdout)
     check(history["reigns"][-1]["left_bytes"] == left, f"the history says {history}")
     check(new.metric("hawser_last_mile_left_bytes") == left, "the metric says otherwise")

@@ -407,7 +407,7 @@ def fresh_reads_are_turned_on_while_sessions_are_open(run):
         check(report.value("SHOW hawser.standby_reads") == "any", "a database cannot choose")
     lab.hactl("tags", "set", n3.ip, "delay=1h", check=True)
     wait_state(n3, "any")
-    check(f"{n3.ip} is delayed" in n3.status()["standby_reads"]["guarantee"], "it does not say so")
+    check(f"{n3.ip} is a delayed" in n3.status()["standby_reads"]["guarantee"], "it is not said")
     with session(n3) as reader:
         reader.value("SET hawser.standby_reads = fresh")
         check("not enabled" in "".join(reader.query(READ).notices), "it is silently stale")

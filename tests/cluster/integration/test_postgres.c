@@ -287,7 +287,7 @@ clone_copies_with_progress_and_shows_no_secret(void **state)
         fail_msg("%s\n%s", b.text, b.log);
     }
     assert_true(seen > 1000000 && is_total_seen);
-    assert_true(node_log_has(&b, "its slot for this member keeps the WAL"));
+    assert_true(node_log_has(&b, "a replication slot there keeps the needed WAL"));
     assert_int_equal(b.facts.data, PG_DATA_STANDBY);
     assert_true(b.facts.sysid == a.facts.sysid);
     assert_int_equal(b.facts.clone_total_bytes, 0);

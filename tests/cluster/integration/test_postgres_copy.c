@@ -139,7 +139,7 @@ what_a_copy_would_replace_holds_no_tablespace(void **state)
 {
     static const char *const PLACES[] = {"data/nested", "data.old/nested", "data.new/nested"};
     static const char *const TEXTS[] = {
-        "nested lies in PGDATA:", "nested lies in PGDATA.old:", "nested lies in PGDATA.new:"};
+        "nested is inside PGDATA,", "nested is inside PGDATA.old,", "nested is inside PGDATA.new,"};
     char path[500];
     char text[32];
 
@@ -171,12 +171,12 @@ a_link_into_the_data_is_seen_through(void **state)
               b.root);
     (void)snprintf(path, sizeof path, "%s/link", b.root);
     make_space(path, "linked");
-    is_refused("linked lies in PGDATA:");
+    is_refused("linked is inside PGDATA,");
     node_sql(&a, "DROP TABLE of_linked", NULL, 0);
     node_sql(&a, "DROP TABLESPACE linked", NULL, 0);
     (void)snprintf(path, sizeof path, "%s/v", b.root);
     make_space(path, "around");
-    is_refused("around holds PGDATA:");
+    is_refused("around contains PGDATA,");
     node_sql(&a, "DROP TABLE of_around", NULL, 0);
     node_sql(&a, "DROP TABLESPACE around", NULL, 0);
     node_run_ok(&b, PG_OP_SURVEY, A);
@@ -201,7 +201,7 @@ a_disk_that_is_mounted_in_the_data_is_not_swapped_away(void **state)
     (void)state;
     (void)snprintf(path, sizeof path, "%s/pg_wal", b.pgdata);
     assert_int_equal(mount(path, path, NULL, MS_BIND, NULL), 0);
-    is_refused("a disk is mounted in PGDATA");
+    is_refused("a disk is mounted inside it");
     assert_int_equal(umount(path), 0);
 }
 
@@ -246,7 +246,7 @@ data_whose_removal_would_not_help_stay(void **state)
     (void)state;
     set_disk("95m");
     assert_int_equal(node_run(&b, PG_OP_CLONE, A), HA_ENOSPC);
-    assert_non_null(strstr(b.text, "MB for a base backup on the disk of"));
+    assert_non_null(strstr(b.text, "for a base backup: free "));
     assert_true(file_is_there(b.pgdata, "proof-of-the-old"));
     assert_int_equal(b.facts.data, PG_DATA_STANDBY);
 }
@@ -257,8 +257,8 @@ nothing_is_removed_on_a_guess(void **state)
     (void)state;
     node_sql_in(&a, "postgres", "REVOKE pg_read_all_stats FROM \"rep\\user\"", NULL, 0);
     (void)node_run(&b, PG_OP_CLONE, A); /* it may fit, or not */
-    assert_true(node_log_has(&b, "nothing is removed to make room"));
-    assert_false(node_log_has(&b, "removing the data in"));
+    assert_true(node_log_has(&b, "no old data is removed"));
+    assert_false(node_log_has(&b, "removing the old data in"));
     node_sql_in(&a, "postgres", "GRANT pg_read_all_stats TO \"rep\\user\"", NULL, 0);
 }
 
@@ -270,7 +270,7 @@ old_data_go_where_there_is_no_other_way(void **state)
     node_wait(&b, has_no_old, "what was replaced to be removed");
     set_disk("150m");
     node_run_ok(&b, PG_OP_CLONE, A);
-    assert_true(node_log_has(&b, "removing the data in"));
+    assert_true(node_log_has(&b, "removing the old data in"));
     node_run_ok(&b, PG_OP_START_STANDBY, A);
     node_wait(&b, node_is_streaming, "streaming");
 }
@@ -294,7 +294,7 @@ other_servers_parts_of_a_tablespace_are_left_alone(void **state)
     node_wait(&a, node_is_stopped, "stopped");
     node_run_ok(&b, PG_OP_PROMOTE, NULL);
     assert_int_equal(node_run(&a, PG_OP_REWIND, B), HA_EFAILED);
-    assert_non_null(strstr(a.text, "which lies in the tablespace"));
+    assert_non_null(strstr(a.text, "which is in the tablespace"));
     node_run_ok(&a, PG_OP_CLONE, B);
     node_run_ok(&a, PG_OP_START_STANDBY, B);
     node_wait(&a, node_is_streaming, "streaming");

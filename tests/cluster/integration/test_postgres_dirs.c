@@ -160,7 +160,7 @@ no_data_make_room_for_a_copy_that_must_fail(void **state)
     is_refused(&b, PG_OP_CLONE, "base/1");
     in_volume(&a, "rm data/base/1 && mv far data/base/1");
     node_run_ok(&b, PG_OP_CLONE, A);
-    assert_true(node_log_has(&b, "removing the data in"));
+    assert_true(node_log_has(&b, "removing the old data in"));
 }
 
 static void
@@ -204,9 +204,9 @@ directories_in_the_way_are_named_beforehand(void **state)
 {
     (void)state;
     in_volume(&b, "mkdir data.old && touch data.old/precious");
-    is_refused(&b, PG_OP_SURVEY, "data.old is in the way");
+    is_refused(&b, PG_OP_SURVEY, "data.old, but something else");
     in_volume(&b, "mv data.old data.old.1");
-    is_refused(&b, PG_OP_SURVEY, "data.old.1 is in the way");
+    is_refused(&b, PG_OP_SURVEY, "data.old.1, but something else");
     in_volume(&b, "mv data.old.1 mine && chmod 700 .");
     is_refused(&b, PG_OP_SURVEY, "chmod a+x");
     is_refused(&b, PG_OP_START_STANDBY, "chmod a+x");
@@ -238,7 +238,7 @@ static bool
 copies_without_data(struct node *node)
 {
     return node->is_done ||
-           (node->facts.data == PG_DATA_EMPTY && node_log_has(node, "copying from"));
+           (node->facts.data == PG_DATA_EMPTY && node_log_has(node, "copying the database"));
 }
 
 /* Only the disk of the WAL is too small for two, and the first copy is cut short. */

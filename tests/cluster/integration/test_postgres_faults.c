@@ -333,15 +333,15 @@ what_cannot_work_is_said_at_once_with_what_to_do(void **state)
     expect_open_error(HA_EREFUSED, "chown");
     shell_run("chown postgres %s", b.pgdata);
     b.config.extra_conf = "port=1";
-    expect_open_error(HA_EINVAL, "the agent owns");
+    expect_open_error(HA_EINVAL, "Hawser manages");
     b.config.extra_conf = "";
     b.config.replication_password = "two\nlines";
-    expect_open_error(HA_EINVAL, "line end");
+    expect_open_error(HA_EINVAL, "line break");
     b.config.replication_password = FIXTURE_REPL_PASSWORD;
     b.config.uid = 0;
     expect_open_error(HA_EINVAL, "root");
     b.config.uid = 65000;
-    expect_open_error(HA_EINVAL, "no name");
+    expect_open_error(HA_EINVAL, "no entry");
 }
 
 static void
@@ -381,7 +381,7 @@ a_promotion_below_the_fence_and_its_end_with_the_lease(void **state)
     /* Not while it looks at another page than the agent's. */
     b.pg->config.lease_path = "/nowhere/lease";
     assert_int_equal(node_run(&b, PG_OP_PROMOTE, NULL), HA_EREFUSED);
-    assert_non_null(strstr(b.text, "its ha_fence looks at"));
+    assert_non_null(strstr(b.text, "reads the wrong lease file"));
     b.pg->config.lease_path = lease_path;
     began = now_ms();
     node_run_ok(&b, PG_OP_PROMOTE, NULL);

@@ -97,7 +97,7 @@ def tablespaces_and_a_mounted_data_directory_with_synchronous_commits(run):
     wait_for("n3 to be missed", lambda: not n2.status()["members"][2]["is_fresh"])
     says(upgrade(lab, NEW, status=4), "n3 does not respond")
 
-    says(upgrade(lab, NEW, "--mode", "copy", "--force"), "HA_SYNC=quorum clients wait")
+    says(upgrade(lab, NEW, "--mode", "copy", "--force"), "HA_SYNC=quorum, applications must wait")
     says(upgrade(lab, "--finish", status=4), "not every member runs the new version")
     n3.start()
     up.wait_whole(lab, NEW, sums)

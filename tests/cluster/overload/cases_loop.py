@@ -94,7 +94,7 @@ def a_stall_names_its_cause(run):
     node.kill_agent(signal.SIGSTOP)
     labs.let_pass(max(3, 1.5 * last_s))
     node.kill_agent(signal.SIGCONT)
-    wait_stall(node, "blocked", r"was ([2-9]|\d\d+)\d{3} ms late: it was blocked or stopped")
+    wait_stall(node, "blocked", r"by ([2-9]|\d\d+)\d{3} ms: it was blocked or stopped")
     node.stop_agent()
     starving.without_urgency(node)
     node.start()
@@ -148,9 +148,9 @@ def a_stall_for_want_of_a_processor_says_so(run):
         for task in (pid, *(hog.pid for hog in hogs)):
             os.sched_setaffinity(task, cpu)
         os.sched_setscheduler(pid, os.SCHED_IDLE, os.sched_param(0))
-        labs.wait_for("a stall", lambda: "waited for a processor" in node.log_text())
+        labs.wait_for("a stall", lambda: "waiting for CPU time" in node.log_text())
         os.sched_setscheduler(pid, os.SCHED_OTHER, os.sched_param(0))
-        wait_stall(node, "cpu", "waited for a processor")
+        wait_stall(node, "cpu", "waiting for CPU time")
 
 
 @scenario
@@ -167,7 +167,7 @@ def the_loop_waits_for_no_disk_and_no_name(run):
         node.wait_logged("was set by ALTER SYSTEM")
         with open(f"{node.pgdata}/postgresql.conf", "a", encoding="utf-8") as f:
             f.write("work_mem = 5MB\n")
-        node.wait_logged("moved the agent's settings to the end again")
+        node.wait_logged("Hawser's settings back to the end")
         check(node.read_secrets(), "the secrets are refused")
         lab.hactl("status")
     calls = read(path).splitlines()

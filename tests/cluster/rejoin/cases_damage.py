@@ -159,7 +159,7 @@ def a_damaged_primary_is_not_copied_and_the_offered_commands_repair_it(run):
     rot(primary, "orders")
     lab.hactl("reinit", other.name, seconds=180)
     wait_damage(primary, 1)
-    other.wait_logged(f"copying from {sound.ip}", seconds=120)
+    other.wait_logged(f"database from {sound.ip}", seconds=120)
     check(clusters.wait_settled(lab) is primary, "the primary has moved by itself")
     check(count(other) == str(ROWS), "the copy lacks rows")
 

@@ -93,7 +93,7 @@ def lost_commits_are_counted_shown_and_kept_until_they_are_discarded(run):
     wait_back(lab, old)
     for verb in "status", "doctor":
         wait_for(f"hactl {verb} to say it",
-                 lambda: "keeps 8 commits" in hactl(lab, verb, status=None))
+                 lambda: "saved 8 commits" in hactl(lab, verb, status=None))
     check("clients may have received" in hactl(lab, "status", status=None), "a promise")
     check(old.metric("hawser_diverged_commits") == 8, "the metric does not show it")
     check(old.http("/hawser/diverged")[0] == 401, "anybody may list the cases")
@@ -123,7 +123,7 @@ def without_room_no_data_are_replaced_until_an_operator_decides(run):
         log.wait(f"clone: refused: .*HA_DIVERGED_MAX to be .* diverged discard {case['id']}")
         check("cannot completely save" in hactl(lab, "status", status=None), "the status is silent")
         check(old.metric("hawser_diverged_unsaved") == 1, "the metric does not show it")
-        check(not log.said("ev=clone copying from|ev=swap moving"), "its data were replaced")
+        check(not log.said("ev=clone copying the data|ev=swap moving"), "its data were replaced")
         if way_out == "settings":
             wait_for("two more tries", lambda: old.log_text().count("clone: refused: HA_D") > 2, 60)
             for record in "gets a copy of", "base backup -> HA_DIVERGED_MAX":
@@ -261,7 +261,7 @@ def commits_of_a_standby_that_ran_as_a_primary_by_hand_are_kept(run):
     standby.start(HA_LIB_DIR=place)
     wait_for("the status to name habackup", lambda: "habackup is not installed" in hactl(
         lab, "status", status=None), 60, every=0.3, saw=lambda: hactl(lab, "status", status=None))
-    check(not log.said("ev=clone copying from|ev=swap moving"), "its data were replaced")
+    check(not log.said("ev=clone copying the data|ev=swap moving"), "its data were replaced")
     check(not log.said("is about to start"), "a rebuild that cannot begin was put on record")
     standby.stop_agent()
     standby.start(HA_LIB_DIR=None)

@@ -152,7 +152,7 @@ def a_source_that_dies_in_the_middle_of_a_copy(run):
     half.power_off()
     half.start(HA_CLONE_RATE=None)  # what is half is removed, and copied anew
     wait_back(lab, half)
-    check(log.said(rf"copying from {new.ip}"), "it did not copy from the new primary")
+    check(log.said(rf"database from {new.ip}"), "it did not copy from the new primary")
     old.start()
     lab.wait_healthy()
     check_same(lab)
@@ -184,7 +184,7 @@ def tablespaces_are_copied_and_rewound(run):
         log = Since(third)
         third.start(HA_CLONE_FROM="replica")
         wait_back(lab, third)
-        log.check_copied(rf"copying from {lab.nodes[1].ip}")
+        log.check_copied(rf"database from {lab.nodes[1].ip}")
         check(third.sql("SELECT sum(i) FROM spaced") == "3", "the tablespace did not come along")
     wait_ready(lab)
     server = [labs.Process(pid) for pid in labs.descendants(old.agent.pid)]

@@ -13,7 +13,7 @@ def copies(text):
     not open yet, lets another member have its turn: between two of them anything may be."""
     found, begun = [], None
     for line in text.splitlines():
-        if " ev=clone copying from " in line:
+        if " ev=clone copying the database from " in line:
             begun = line[:24]
         elif begun is not None and " ev=postgres_done clone: " in line:
             found.append((begun, line[:24]))
@@ -66,7 +66,7 @@ def promoted_by_hand(run):
     log = Since(n2)
     as_postgres(n2, "/bin/sh", "-c",
                 f"touch {n2.pgdata}/promote && kill -USR1 $(head -1 {n2.pgdata}/postmaster.pid)")
-    log.wait(r"left recovery without a lease|the primary's fence")
+    log.wait(r"was promoted outside Hawser|the primary's fence")
     log.wait(r"its timeline is not part of the cluster's history")
     wait_back(lab, n2)
     check(log.said("rewind: ok|clone: ok"), "a hand-made timeline streamed on")

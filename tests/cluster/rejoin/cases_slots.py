@@ -100,7 +100,7 @@ def slots_outlive_a_switchover(run):
     check(done.returncode == 0, f"hactl declare: {done.stdout}{done.stderr}")
     lab.wait_primary(n2)
     check(slots(n2).get("archive") == at, "the slot did not outlive the switchover")
-    log.wait(r'ev=slot_lost the logical slot "cdc" ')
+    log.wait(r'ev=slot_lost .*logical replication slot "cdc" ')
     check(not log.said(r'slot_lost .*"archive"'), "a slot that is here is called lost")
     wait_lost(lab, n2, "cdc")
     lab.wait_healthy()

@@ -67,7 +67,7 @@ def the_declarations_settings_are_pinned_and_are_no_drift(run):
 def check_refusals(run, lab):
     for words, wanted in ((["HA_LEASE_MS=5"], "500 to 60000"),
                           (["HA_PEER_PORT=7421"], "cannot be changed while the agent runs"),
-                          (["HA_LOG_LEVL=debug"], "is HA_LOG_LEVEL meant?"),
+                          (["HA_LOG_LEVL=debug"], "did you mean HA_LOG_LEVEL?"),
                           (["HA_LEASE_MS=3000", "--on", lab.nodes[0].name], "same on all members"),
                           (["HA_SYNC_COUNT=3"], "less than the number of database members")):
         said = run.hactl("settings", "set", *words, status=REFUSED)

@@ -115,7 +115,7 @@ def an_editor_never_loses_text_nor_the_change_of_another(run):
         check({"doc.mine": "2", "doc.theirs": "2"}.items() <= declared(run)[1].items(), "merged")
         run.hactl("settings", "set", "doc.mine=3")
         said = run.hactl("settings", "apply", kept, "--force", status=4)
-        check(f"has changed doc.mine since version {first + 1}" in said, said)
+        check(f"doc.mine was changed after version {first + 1}" in said, said)
         os.unlink(kept)
         said = edit(run, "sed -i 's/^doc.mine.*/no equals sign/'", "y\n", 2)
         check(re.search(r"line \d+: expected NAME = VALUE", said), said)

@@ -157,7 +157,7 @@ def apply_names_every_fault_with_its_line_and_takes_any_case(run):
     run.hactl("settings", "set", "HA_LOG_LEVEL=INFO")
     has_all(run.hactl("settings", "show"), f"[postgres {lab.nodes[1].ip}]", "HA_LOG_LEVEL = info")
     has_all(run.hactl("roles", "set", "X", "LOGIN", "--dry-run"), "+ X = login")
-    has_all(run.hactl("settings", "list", "work_mm"), "work_mm: there is no such setting")
+    has_all(run.hactl("settings", "list", "work_mm"), "work_mm: either there is no such")
     run.hactl("settings", "revert", str(before))
 
 

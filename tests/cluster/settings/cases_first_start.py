@@ -193,7 +193,7 @@ def the_first_script_that_fails_leaves_no_data(run):
     node = lab.nodes[0]
     for name, content, wanted in (
             ("1.sql.gz", gzip.compress(b"SELECT 1;\n" * 9)[:-6], "1.sql.gz ended with 1"),
-            ("1.sh", "false\ntrue\n", "1.sh ended with 1"),
+            ("1.sh", "false\ntrue\n", "1.sh exited with status 1"),
             ("1.sh", 'echo "no $POSTGRES_PASSWORD!"; false', "no ******"),
             ("1.sh", "exit 0\n", "1.sh exited with status 0: a script that is not exec")
     )[0 if run.is_wanted else 2:]:
@@ -263,7 +263,7 @@ def the_check_refuses_wrong_scripts_directories_and_names(run):
             ("HA_RUN_DIR", file, "Not a directory"),
             ("PGDATA", f"{file}/data", "Not a directory"),
             ("PGPOOL_HOSTS", ",".join("x" * 99), "more than"),
-            ("HA_FAILOVR", "auto", "is HA_FAILOVER meant?")):
+            ("HA_FAILOVR", "auto", "did you mean HA_FAILOVER?")):
         done = asked(variable, value)
         check(done.returncode == 1 and variable in done.stderr and wanted in done.stderr
               and "hUsH" not in done.stderr, f"{variable}={value}: {done.stderr}")

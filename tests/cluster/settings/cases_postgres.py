@@ -180,7 +180,7 @@ def a_wrong_value_is_refused_and_an_unsafe_one_is_said(run):
     node = standbys(lab)[0]
     said = run.hactl("settings", "set", "fsync=off", "--on", node.name)
     check("warning: with fsync=off a power failure can lose acknowledged writes" in said, said)
-    wait_status(run, rf"{node.name}: can lose or damage data because of fsync \(rule 604\)")
+    wait_status(run, rf"{node.name}: .* damage data because of the setting fsync \(rule 604\)")
     run.hactl("settings", "unset", "fsync", "--on", node.name)
     wait_status(run, "rule 604", is_there=False)
 

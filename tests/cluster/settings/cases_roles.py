@@ -222,7 +222,7 @@ def the_next_primary_keeps_them_and_says_what_cannot_be_changed(run):
     said = run.hactl("databases", "set", "shop", "encoding=LATIN1", status=1)
     check("encoding LATIN1: the database already exists with UTF8" in said, said)
     said = run.hactl("databases", "set", "shop", "extension=earthdistance", status=1)
-    check("it requires cube" in said, said)
+    check("it requires the extension cube" in said, said)
     give_secret(lab, "wide", "\uff21 wide letter")
     said = run.hactl("roles", "set", "app", "password_file=wide", status=1)
     check("SCRAM would change" in said, said)

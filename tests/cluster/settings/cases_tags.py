@@ -93,7 +93,7 @@ def tags_count_at_once_and_show_everywhere_or_are_refused(run):
 def check_refusals(run, a, b):
     run.hactl("tags", "set", b.name, f"upstream={a.name}")
     for words, wanted in (((a.name, "nofailover=maybe"), "true, false"),
-                          ((a.name, "dc=x", "nofailovr=true"), "is nofailover meant?"),
+                          ((a.name, "dc=x", "nofailovr=true"), "did you mean nofailover?"),
                           ((a.name, "delay=2d"), "less than HA_SLOT_TTL"),
                           (("n9", "dc=x"), "no member has this name"),
                           ((a.name, "upstream=n9"), "no member has this name"),
@@ -260,7 +260,7 @@ def a_base_backup_is_taken_from_the_standby_that_is_tagged_clonefrom(run):
         logged = len(b.log_text())
         run.hactl("reinit", b.name)
         return labs.wait_for("a copy", lambda: re.search(
-            r"copying from (\S+),", b.log_text()[logged:]), 60)[1]
+            r"database from (\S+) ", b.log_text()[logged:]), 60)[1]
 
     def is_whole():
         return "rebuilt standby is streaming" in b.log_text().rpartition("copying the database")[2]

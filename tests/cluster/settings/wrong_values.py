@@ -47,9 +47,9 @@ WRONG = (
     # right by themselves, but no server starts with them
     ("shared_buffers", "8000GB", "MB of memory"),
     ("max_connections", "3", "higher than superuser_reserved_connections"),
-    ("shared_preload_libraries", "pg_stat_statments", "there is no pg_stat_statments.so"),
-    ("session_preload_libraries", "auto_explian", "there is no auto_explian.so"),
-    ("local_preload_libraries", "auto_explain", "there is no auto_explain.so"),
+    ("shared_preload_libraries", "pg_stat_statments", "pg_stat_statments.so is not installed"),
+    ("session_preload_libraries", "auto_explian", "auto_explian.so is not installed"),
+    ("local_preload_libraries", "auto_explain", "auto_explain.so is not installed"),
     ("shared_preload_libraries", "/nowhere/x.so", 'could not access file "/nowhere/x.so"'),
     ("shared_preload_libraries", "/etc/passwd", 'could not load library "/etc/passwd"'),
 )

@@ -55,7 +55,7 @@ def wrong_files_are_named_and_restart_nothing(run):
                        (f"PGDATA=/var/lib/postgresql/{labs.PG_MAJOR}/main/", "Debian's cluster"),
                        ("HA_PAUSE_MS=$(touch /run/ran)", "HA_PAUSE_MS=$(touch"),
                        ("PGBACKREST_REPO1_CIPHER_PASS=x", "every user can read this file"),
-                       ("HA_FAILOVR=auto", "is HA_FAILOVER meant")):
+                       ("HA_FAILOVR=auto", "did you mean HA_FAILOVER")):
         machine.shell(f"cat sound - >{CONF}", input=f"{line}\n")
         machine.refuses("hawser-node restart", text)
     machine.shell(f"test ! -e /run/ran; cat sound - >{CONF}; hactl leader", input="a wrong line\n")
