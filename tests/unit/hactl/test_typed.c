@@ -95,6 +95,7 @@ the_local_zone_comes_first_and_the_distance_is_shown(void **unused)
         {"", "Japan", "18:00", "2027-07-01T18:00:00+09:00", "1 hour ago"},
         {"Etc/UTC", "Asia/Manila", "17:00 PST", "2027-07-01T17:00:00+08:00", "1 hour ago"},
         {"UTC", "Europe/Madrid", "9:00", "2027-07-01T09:00:00+00:00", "1 hour ago"},
+        {"UTC", "", "today 10:00:00.5", "2027-07-01T10:00:00.5+00:00", "0 seconds ago"},
         {"Etc/UTC", "Europe/Madird", "11:00", "HACTL_TZ=Europe/Madird", NULL},
         {"Etc/UTC", "leapseconds", "11:00", "HACTL_TZ=leapseconds", NULL},
     };

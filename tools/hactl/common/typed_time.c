@@ -117,7 +117,8 @@ describe_distance(int64_t now_s, struct typed_time *out)
         const char *name;
         int64_t seconds;
     } UNITS[] = {{"day", DAY_S}, {"hour", 3600}, {"minute", 60}, {"second", 1}};
-    int64_t rest_s = llabs(out->at_s - now_s);
+    const int64_t at_s = out->at_s - (strchr(out->exact, '.') != NULL); /* rounded down, as now_s */
+    int64_t rest_s = llabs(at_s - now_s);
     size_t first = 0;
     size_t len = 0;
 
@@ -138,7 +139,7 @@ describe_distance(int64_t now_s, struct typed_time *out)
         }
     }
     (void)text_copy(
-        out->distance + len, sizeof out->distance - len, out->at_s > now_s ? "from now" : "ago");
+        out->distance + len, sizeof out->distance - len, at_s > now_s ? "from now" : "ago");
 }
 
 /* Moves `at` behind the word and its blanks. */
