@@ -266,6 +266,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     if (client == NULL) {
         client = SSL_new(SSL_CTX_new(TLS_server_method()));
+        SSL_set0_rbio(client, BIO_new(BIO_s_null())); /* as in Pgpool, it has a BIO */
         server = SSL_new(SSL_CTX_new(TLS_client_method()));
         (void)setenv("HAPOOL_CANCEL", "/dev/null/none", 1);
         REQUIRE(client != NULL && server != NULL &&
