@@ -176,7 +176,7 @@ def a_repository_that_is_off(run):
     os.mkdir(repository)
     shutil.chown(repository, "postgres")
     with Cluster(run, env={"HA_BACKUP": repository, "HA_BACKUP_DRILL_EVERY": "0"}) as site:
-        site.wait_status("Backup: last good")
+        site.wait_status("Backup: last successful")
         site.table(0)
         site.begin()
         os.chmod(repository, 0)
@@ -233,4 +233,4 @@ def a_reserve_that_the_disk_cannot_hold_is_refused_at_the_start(run):
     node.power_on()
     node.exec("mount", "-t", "tmpfs", "-o", "mode=755,size=900m", "tmpfs", f"{node.dir}/data")
     node.start(HA_STATEMENT_RESERVE="1GB")
-    node.wait_logged("the disk has 900 MB")
+    node.wait_logged("too large for a disk of 900 MB")

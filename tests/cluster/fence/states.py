@@ -21,11 +21,11 @@ LEAST_FORK_AT = 176  # in fence/lease_layout.h
 
 
 def refusal(server):
-    """The text of the refusal of a write, or '' when it was taken."""
+    """The message and detail of the refusal of a write, or '' when it was taken."""
     with server.session() as session:
         answer = session.query("INSERT INTO t VALUES (1)")
     assert answer.kind() in ("ok", "25006"), answer.kind()
-    return answer.text if answer.error else ""
+    return f"{answer.text} {answer.detail}" if answer.error else ""
 
 
 def initdb_and_single_user_mode_need_no_lease(bench):

@@ -43,6 +43,7 @@ class Answer:
         self.rows = []
         self.error = None   # SQLSTATE of the first ErrorResponse
         self.text = ""
+        self.detail = ""
         self.is_lost = False
         self.notified = 0
         self.notices = []
@@ -128,6 +129,8 @@ class Session:
                     answer.error = field[1:].decode()
                 elif field[:1] == b"M":
                     answer.text = field[1:].decode()
+                elif field[:1] == b"D":
+                    answer.detail = field[1:].decode()
 
     def received(self):
         """How many bytes lie in the socket, unread: what has left the server for good."""

@@ -56,7 +56,8 @@ def a_standby_without_a_wal_sender_says_so(run):
     try:
         wait_for("all senders to be taken", take_one, every=0.2)
         standby.start(POSTGRESQL_CONF="log_line_prefix='%u '")
-        run.note(wait_status(lab, rf"Problem: {standby.name}: no stream: .*max_wal_senders").string)
+        run.note(wait_status(
+            lab, rf"Problem: {standby.name}: cannot replicate: .*max_wal_senders").string)
         ignores_what_clients_say(standby)
     finally:
         for client in clients:

@@ -49,7 +49,7 @@ def the_last_standby_takes_writes_until_quorum_returns(run):
     lab = new_installation(run)
     n1, n2, n3 = lab.nodes
     said = go_on_alone(lab, n3, "failover", "--force")
-    check("consent" in said and "suspended" in said, said)
+    check("you agree" in said and "suspended" in said, said)
     labs.wait_for("the finding", lambda: ["suspended" in f["text"] for f in n3.status()["findings"]
                                           if f["code"] == "not_guaranteed"] == [True])
     run.note(lab.hactl("status").stdout)

@@ -233,7 +233,7 @@ def the_status_says_how_to_have_a_primary_again(run):
     w = run.writers(lab)
     labs.wait_for("exit status 0 with a primary", lambda: lab.hactl("status").returncode == 0)
     n1.power_off()
-    run.note(type_what_status_says(lab, ["No primary", n1.name, "does not answer", "switchover"]))
+    run.note(type_what_status_says(lab, ["No primary", n1.name, "does not respond", "switchover"]))
     second = lab.wait_primary()
     w.wait_acks(labs.boottime_ns())
     n1.start()

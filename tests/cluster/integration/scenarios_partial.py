@@ -55,7 +55,7 @@ def lead(lab, wanted):
 
 def offered(lab):
     """The last command in the first lines of the status."""
-    found = re.findall(r"[Tt]ype: hactl ([\w .=-]*\w)", lab.hactl("status").stdout.split("\n\n")[0])
+    found = re.findall(r"[Rr]un: hactl ([\w .=-]*\w)", lab.hactl("status").stdout.split("\n\n")[0])
     return found[-1].split() if found else None
 
 

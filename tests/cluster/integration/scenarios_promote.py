@@ -27,7 +27,7 @@ def max_connections_goes_down_and_up(run):
         n.start(**settings(60))
         lab.wait_healthy()
     labs.wait_for("the status to tell what runs and what is configured",
-                  lambda: status_says(lab, "runs max_connections 120, configured 60"))
+                  lambda: status_says(lab, "running with max_connections 120, configured 60"))
     old = wait_settled(lab)
     others = [n for n in lab.nodes if n is not old]
     old.sql("ALTER SYSTEM SET max_connections = 200")

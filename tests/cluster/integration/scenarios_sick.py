@@ -144,7 +144,7 @@ def hung_under_declared_is_an_alarm(run):
     n1 = lab.wait_primary()
     at = labs.boottime_ns()
     n1.postmaster().kill(signal.SIGSTOP)
-    labs.wait_for("the alarm in hactl status", lambda: "Sick: n1: hung" in lab.hactl(
+    labs.wait_for("the alarm in hactl status", lambda: "Unhealthy: n1: hung" in lab.hactl(
         "status").stdout, 15)
     told = (labs.boottime_ns() - at) / 1e6
     text = explain(lab, n1)
@@ -153,7 +153,7 @@ def hung_under_declared_is_an_alarm(run):
     labs.let_pass(2 * SICK_MS / 1000)
     check("reign=2" not in n1.log_text(), "something moved")
     n1.postmaster().kill(signal.SIGCONT)
-    labs.wait_for("the alarm to end", lambda: "Sick:" not in lab.hactl("status").stdout, 15)
+    labs.wait_for("the alarm to end", lambda: "Unhealthy:" not in lab.hactl("status").stdout, 15)
     check(lab.wait_primary() is n1, "the role moved")
     run.note(f"the alarm was up {told:.0f} ms after the fault, HA_SICK_MS={SICK_MS}")
 
@@ -243,12 +243,12 @@ def disk_low_under_declared_is_an_alarm(run):
 
     def with_consequences():
         return lab.hactl("status", "--verbose").stdout
-    labs.wait_for("the alarm", lambda: "Sick: n1: disk low" in with_consequences(), 15,
+    labs.wait_for("the alarm", lambda: "Unhealthy: n1: disk low" in with_consequences(), 15,
                   saw=with_consequences)
     check("UNHEALTHY" in explain(lab, n1), "hactl explain does not tell")
     check(lab.wait_primary() is n1, "the role moved")
     n1.exec("rm", "-f", f"{n1.dir}/data/foreign")
-    labs.wait_for("the alarm to end", lambda: "Sick:" not in with_consequences(), 15)
+    labs.wait_for("the alarm to end", lambda: "Unhealthy:" not in with_consequences(), 15)
 
 
 @only_full
