@@ -316,7 +316,7 @@ def edit_config_takes_files_and_an_editor_and_loses_no_text(run):
     check("+loop_wait: 5" in said and "no equivalent" in said, said)
     check(os.path.exists(said.split()[-1]), f"the text is lost: {said}")
     check("line 2" in run.hactl("edit-config", "--apply", "-", input="a: 1\na: 2\n", status=2), "")
-    check("not other" in run.hactl("edit-config", "other", "-s", "ttl=9", status=4), "the name")
+    check("not to other" in run.hactl("edit-config", "other", "-s", "ttl=9", status=4), "the name")
     run.hactl("edit-config", "--replace", "-", input=before)
     check(run.hactl("show-config") == before, "--replace")
     run.hactl("settings", "set", "HA_SLOT_TTL=0")

@@ -61,7 +61,7 @@ def wrong_requests_are_refused_and_change_nothing(run):
             ("POST", "/config", {"ttl": 5}, 405, "PATCH"),
             ("PATCH", "/config", {}, 400, "at least one key"),
             ("PATCH", "/config", {"ttl": 3, "loop_wait": 2}, 422, "loop_wait has no equivalent"),
-            ("PATCH", "/config", {"ttl": "3"}, 422, "ttl: allowed"),
+            ("PATCH", "/config", {"ttl": "3"}, 422, "ttl must be"),
             ("PATCH", "/config", {"ttl": 3600}, 422, "HA_LEASE_MS"),
             ("PATCH", "/config", {"ttl": 3, "pause": True}, 422, "no other key"),
             ("PATCH", "/config", {"synchronous_node_count": 3}, 422, "HA_SYNC_COUNT"),

@@ -56,7 +56,7 @@ def the_check_names_each_obstacle_and_stops_nothing(run):
 
 @only_full
 def a_failure_before_the_switch_leaves_the_old_cluster(run):
-    """The power goes after the check, within pg_upgrade and after its links; pg_upgrade failed."""
+    """The power goes after the check, within pg_upgrade and after its links; pg_upgrade fails."""
     lab = up.cluster(run, nodes=1)
     n1 = lab.nodes[0]
     sums = up.checksums(n1)

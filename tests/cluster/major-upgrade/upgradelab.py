@@ -1,7 +1,7 @@
 """Clusters whose nodes have several major versions of PostgreSQL, as the image for an upgrade has.
 
 Both come from conda-forge, into /var/cache/hawser: the host's may be of a later minor release than
-conda-forge has of the other one, and pg_upgrade failed then. Only the nodes see them.
+conda-forge has of the other one, and pg_upgrade fails then. Only the nodes see them.
 """
 import json
 import os

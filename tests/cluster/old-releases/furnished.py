@@ -35,7 +35,8 @@ def found(run, checkout, gateways=0):
     for words in DECLARED:
         # The record of the first backup is in the same document, and may come in between.
         done = wait_for(f"{words[0]} to meet no other change", lambda words=words: (
-            (said := lab.hactl(*words)) and "meanwhile" not in said.stderr and said), 60, 0.5)
+            (said := lab.hactl(*words)) and "meanwhile" not in said.stderr
+            and "in the meantime" not in said.stderr and said), 60, 0.5)
         check(done.returncode == 0, f"{words}: {done.stderr}")
     lab.start_gateways()
     return lab

@@ -70,7 +70,7 @@ def a_disk_that_is_too_small_is_named(run):
     lab.start()
     lab.wait_healthy()
     log = reinit(lab, n2)
-    missing = int(status_says(lab, r"Cannot be rebuilt: n2: free (\d+) MB")[1])
+    missing = int(status_says(lab, r"Cannot be rebuilt: n2: not enough disk .*?free (\d+) MB")[1])
     wait_back(lab, n2)
     check(not log.said("rule=359"), "the data were removed in vain")
     n2.exec("mount", "-o", f"remount,size={70 + missing - 10}m", "/mnt")

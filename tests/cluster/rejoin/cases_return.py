@@ -111,7 +111,7 @@ def three_failovers_in_a_row(run):
             dead[i].start()
             wait_back(lab, dead[i])
         lab.wait_healthy()
-        check(all(not log.said("starts as the primary|rule=321") for log in logs),
+        check(all(not log.said("PostgreSQL as the primary|rule=321") for log in logs),
               "an old primary started as one")
         w.wait_acks(labs.boottime_ns())
     acks, gone = no_two_primaries_and_none_lost(w, lab, may_lose=True)

@@ -47,7 +47,7 @@ def only_gateways_take_part_in_a_hold(run):
     run.repelled("a gateway opens streams without end", answer[0] == 503, answer)
     gateway.start()
     gateway.wait_right()  # by polling
-    gateway.wait_logged("waits for this gateway: too many streams", seconds=90)
+    gateway.wait_logged("not wait for this gateway: too many streams", seconds=90)
     gateway.power_off()
     readers.append(listen(lab, node, "g0"))
     labs.wait_for("a stream to be replaced", lambda: readers[0].poll() is not None)

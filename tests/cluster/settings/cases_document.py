@@ -91,7 +91,7 @@ def odd_values_arrive_as_they_are_and_wrong_ones_change_nothing(run):
                 (["doc.x=1", "--role", "boss"], 2, "--role primary")):
             said = run.hactl("settings", "set", *words, status=status)
             check(why in said, f"{words!r}: {said}")
-        check("takes no --dry-run" in run.hactl("pause", "--dry-run", status=2), "a dry pause")
+        check("not accept --dry-run" in run.hactl("pause", "--dry-run", status=2), "a dry pause")
         wait_everywhere(lab, first + 3)
 
 

@@ -82,4 +82,4 @@ def common_extensions_work_after_a_failover(run):
     wait_for("pgaudit's line", lambda: "TABLE,public.audited" in new.log_text())
     wait_for("pg_partman's worker", lambda: new.sql(PARTITIONS) != partitions)
     wait_for("pg_cron's job", lambda: new.sql("SELECT 1 FROM runs"), 150, every=1)
-    check("lacks" not in lab.hactl("status").stdout, "a complete member is said to lack files")
+    check("is missing" not in lab.hactl("status").stdout, "a complete member is said to lack files")

@@ -100,7 +100,8 @@ def hawser_node_reads_its_file_as_people_save_it(run):
     check(read(f"A_PASSWORD={SECRET}\r\n") == f"<|{SECRET}>\n", "a secret loses its # or blanks")
     has_all(read("a b\nPOSTGRES_DB='shop\nA_PASSWORD=x \nB=1\nB=2\n"), "<|>",
             "hawser.env:1: allowed: NAME=value", "hawser.env:2: POSTGRES_DB: the quote",
-            "hawser.env:3: A_PASSWORD: the blanks", "hawser.env:5: B is also set in line 4")
+            "hawser.env:3: A_PASSWORD: it is unclear whether the surrounding spaces",
+            "hawser.env:5: B is also set in line 4")
     has_all(read("POSTGRES_DB=shop\n", "utf-16"), "<|>", "hawser.env:1: UTF-16")
 
 
@@ -198,7 +199,7 @@ def hactl_reads_files_as_people_save_them(run):
     for words in (("hba", "load"), ("settings", "apply"), ("edit-config", "--apply")):
         has_all(run.hactl(*words, put(run, "wide", whole, "utf-16"), status=2), "line 1: UTF-16")
     has_all(run.hactl("edit-config", "--force", "--apply", put(run, "yml", PATRONI)),
-            "loop_wait is left out", "Configuration changed")
+            "loop_wait is ignored", "Configuration changed")
     has_all(run.hactl("settings", "show"), "wal_keep_size = 128MB", "host all intern")
     for text in saved(PATRONI.replace("  - '# ours'\n", ""))[2:4]:
         has_all(run.hactl("edit-config", "--apply", put(run, "yml", text)), "Not changed")

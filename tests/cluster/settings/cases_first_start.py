@@ -192,7 +192,7 @@ def the_first_script_that_fails_leaves_no_data(run):
     lab = run.cluster(nodes=1, start=False)
     node = lab.nodes[0]
     for name, content, wanted in (
-            ("1.sql.gz", gzip.compress(b"SELECT 1;\n" * 9)[:-6], "1.sql.gz ended with 1"),
+            ("1.sql.gz", gzip.compress(b"SELECT 1;\n" * 9)[:-6], "1.sql.gz exited with status 1"),
             ("1.sh", "false\ntrue\n", "1.sh exited with status 1"),
             ("1.sh", 'echo "no $POSTGRES_PASSWORD!"; false', "no ******"),
             ("1.sh", "exit 0\n", "1.sh exited with status 0: a script that is not exec")
@@ -252,7 +252,7 @@ def the_check_refuses_wrong_scripts_directories_and_names(run):
             ("HA_SERVER_ENV", "A,PGPASSWORD", "PGPASSWORD: this name is reserved"),
             ("HA_SERVER_ENV", "HA_CLUSTER_SECRET_FILE", "reserved for Hawser"),
             ("HA_SERVER_ENV", "*", "not a valid variable name"),
-            ("HA_INITDB_ENV", "APP=hUsH", "APP=: not the name of a variable"),
+            ("HA_INITDB_ENV", "APP=hUsH", "APP=: not a valid variable name"),
             ("HA_ENV_DIR", folder(run, "c", {"AWS_KEY": lab.secret("cluster")}), "cluster's own"),
             ("HA_ENV_DIR", folder(run, "d", {"LANG": "hUsH"}), "that name is also set"),
             ("HA_ENV_DIR", folder(run, "e", {"HA_SYNC": "on"}), "reserved for Hawser"),

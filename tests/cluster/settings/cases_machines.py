@@ -105,13 +105,13 @@ def a_member_that_lacks_files_is_named_and_chosen_last(run):
     lab.start()
     clusters.wait_settled(lab)
     primary.sql("CREATE EXTENSION hstore", "CREATE EXTENSION citext", "CREATE TABLE t (h hstore)")
-    wait_status(run, "it lacks citext.control, hstore.so")
+    wait_status(run, "the database needs: citext.control, hstore.so")
     check(lacking.metric("hawser_installation_incomplete") == 1, "the metric does not say it")
     check((lacking.http("/replica")[0], whole.http("/replica")[0]) == (503, 200), "its readers")
     wait_for("the plan's risk", lambda: "hstore.so" in lab.hactl("plan", lacking.name).stdout)
 
     run.hactl("settings", "set", "shared_preload_libraries=pg_prewarm,pg_stat_statements")
-    wait_status(run, "it lacks pg_prewarm, citext")
+    wait_status(run, "the database needs: pg_prewarm, citext")
     run.hactl("restart", lacking.name)
     check(lacking.sql("SHOW shared_preload_libraries").endswith(",pg_stat_statements"),
           "one missing library has dropped the other")
@@ -142,7 +142,7 @@ def a_member_that_lacks_the_locale_of_a_database_is_named_and_chosen_last(run):
     clusters.wait_settled(lab)
     primary.sql("CREATE DATABASE laden TEMPLATE template0 LOCALE 'xx_XX.utf8'",
                 "CREATE TABLE news AS SELECT generate_series(1, 10000)")  # standbys look after WAL
-    wait_status(run, "it lacks the locale of database laden")
+    wait_status(run, "the database needs: the locale of database laden")
     check(lacking.metric("hawser_installation_incomplete") == 1, "the metric does not say it")
     check((lacking.http("/replica")[0], whole.http("/replica")[0]) == (503, 200), "its readers")
     ranks = {m["name"]: m.get("switchover_rank") for m in lacking.status()["members"]}
@@ -164,4 +164,4 @@ def a_standby_with_a_full_tablespace_is_not_called_ready(run):
     standby.exec("fallocate", "-l", "64m", "/run/space/filler")
     wait_status(run, rf"(?s)is\s+missing.*{standby.name}\s+is\s+missing\s+room")
     standby.exec("rm", "/run/space/filler")
-    wait_status(run, "lacks", is_there=False)
+    wait_status(run, r"is\s+missing", is_there=False)

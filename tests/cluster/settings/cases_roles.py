@@ -87,10 +87,10 @@ def roles_and_databases_that_are_dropped_or_altered_by_hand_come_back(run):
 
 
 REFUSED = [
-    (["roles", "set", "postgres", "nologin"], "Hawser itself manages"),
-    (["roles", "set", "replicator"], "Hawser itself manages"),
-    (["roles", "set", "hawser_agent"], "Hawser itself manages"),
-    (["roles", "set", "hawser_pooler_0a0b0c0d"], "Hawser itself manages"),
+    (["roles", "set", "postgres", "nologin"], "Hawser manages this role"),
+    (["roles", "set", "replicator"], "Hawser manages this role"),
+    (["roles", "set", "hawser_agent"], "Hawser manages this role"),
+    (["roles", "set", "hawser_pooler_0a0b0c0d"], "Hawser manages this role"),
     (["roles", "set", "x", "member_of=hawser_pooler"], "member_of=hawser_pooler"),
     (["roles", "set", "pg_x"], "PostgreSQL reserves"),
     (["roles", "set", "x" * 64], "1 to 63 bytes"),
@@ -141,8 +141,8 @@ def what_cannot_be_made_is_said_and_costs_no_fitness(run):
     check("locale name" in run.hactl("databases", "set", "far", "locale=xx_XX", status=1), "locale")
     said += run.hactl("databases", "set", ODD, f"owner={ODD}", "extension=absent", "extension=cube",
                       status=1)
-    check("extension absent: not available" in said, said)
-    check(primary.sql(EXTENSIONS, database=ODD) == "cube public", "the rest was not performed")
+    check("extension absent: this extension is not installed" in said, said)
+    check(primary.sql(EXTENSIONS, database=ODD) == "cube public", "the rest was not made")
     status = run.hactl("status", "--verbose")  # exit status 0: ready for a failover
     check('Not as declared: database "far": invalid locale name' in status
           and "(rule 621)" in status, status)

@@ -262,7 +262,7 @@ def demote(lab, repository):
     check(archived(repository, primary, last) or
           "was not archived" in said and "ev=archive_hole" in primary.log_text(),
           f"{last} is not archived, and nobody says so: {said}")
-    lsn = re.search(r"archive lacks the WAL from (\S+)/(\S+) on", said)
+    lsn = re.search(r"WAL from (\S+)/(\S+) onward was not archived", said)
     if lsn:
         name = f"{last[:8]}{int(lsn[1], 16):08X}{int(lsn[2], 16) >> 20:08X}"
         check(not archived(repository, primary, name) and f"--after {int(last[:8], 16)}:"
@@ -321,7 +321,7 @@ def backups_gateways_and_a_reader_go_through_a_demotion(run):
         gateway.stop_agent()
         gateway.start(HA_WAIT_MS=600_000)
         wait_for(f"{gateway.name} to start without a primary",
-                 lambda g=gateway: "start: a standby cluster" in g.log_text(), 60)
+                 lambda g=gateway: "start: this is a standby cluster" in g.log_text(), 60)
     serve_reads()
 
     primary = switch(s.b, s.a, demote(s.b, repository))
@@ -397,5 +397,5 @@ def a_promotion_goes_by_the_codes_of_its_refusals(run):
     wait_rule(s.b, 778)
     check(reason(s.b, "promote-cluster") == "needs_force", "no --force is asked for")
     said = hactl(s.b, "promote-cluster", "--force")
-    check(re.search(r" 1:[0-9A-F]+/[0-9A-F]+; ", said), f"the loss is not said: {said}")
+    check(re.search(r" 1:[0-9A-F]+/[0-9A-F]+, and loses ", said), f"the loss is not said: {said}")
     mark(leader, "second")

@@ -108,7 +108,8 @@ class Import:
     def begin_cutover(self, more=""):
         waiting = self.begin(commands("5. Cut over")[0].strip() + more)
         line = waiting.stdout.readline()
-        check("ready" in line, line if "ready" in line else line + waiting.stdout.read())
+        is_ready = "all checks passed" in line
+        check(is_ready, line if is_ready else line + waiting.stdout.read())
         return waiting
 
     def cut_over(self, *wanted):
