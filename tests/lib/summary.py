@@ -19,6 +19,7 @@ from suites import suite_of
 LOGS = pathlib.Path(harness.ROOT, "build/test-logs")
 OUTCOMES = ("passed", "failed", "skipped")
 REASON_MAX = 400
+ABORTED = (pytest.ExitCode.INTERRUPTED, pytest.ExitCode.INTERNAL_ERROR)
 
 
 def reason_of(report):
@@ -95,8 +96,11 @@ class Summary:
         is_told = self.config.option.names and outcome == "passed"
         print(f"{line}\n{story if is_told else ''}", end="", flush=True)
 
-    def pytest_sessionfinish(self):
+    def pytest_sessionfinish(self, exitstatus):
         self.is_finished = True
+        if exitstatus in ABORTED and not self.counts["failed"]:
+            self.counts["failed"] = 1
+            self.unusual.append("FAILED   the run was aborted before all tests had run")
 
     def pytest_unconfigure(self):
         """The end of a long output is what people and CI keep, so each reason is repeated there."""

@@ -149,8 +149,9 @@ def test_a_signal_leaves_no_process_namespace_mount_or_file(copy, jobs, end):
         pid, room = (copy / "began").read_text().split()
         stray = labs.Process(int(pid))
         process.send_signal(end)
-        process.communicate()
+        lines = process.communicate()[0].splitlines()
     assert process.returncode == 130
+    assert re.fullmatch(r"[01] passed, 1 failed, 0 skipped", lines[-1])
     assert "never_ends False" in (copy / "closed").read_text()
     assert not stray.alive() and not os.path.exists(room)
     assert "left-behind" not in os.listdir("/run/netns")
