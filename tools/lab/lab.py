@@ -604,6 +604,13 @@ class Lab:
                                 **self.secrets_env("cluster", "observer", "operator",
                                                    "breakglass")})
 
+    def refusal(self, *args):
+        """Runs a command of hactl that must fail, and returns its code from base/reasons.def."""
+        done = self.hactl(*args, "--json")
+        if done.returncode == 0:
+            raise LabError(f"hactl {' '.join(args)} was not refused: {done.stdout}")
+        return json.JSONDecoder().raw_decode(done.stdout)[0].get("reason")
+
     def writable(self):
         """The nodes that take writes now: one, but for a moment."""
         return [n for n in self.databases if n.init and n.is_writable()]

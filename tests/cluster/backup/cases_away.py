@@ -23,7 +23,7 @@ def an_hour_of_wal_waits_for_the_repository_and_leaves_no_hole(run):
     node.sql("CHECKPOINT", "CHECKPOINT")
 
     warning = wait_warning(lab, node, "wal_unarchived")
-    check("the disk will be full in" in warning["what"] and warning["full_in_s"] > 0, str(warning))
+    check(warning["full_in_s"] > 0, str(warning))
     check(names[0] in type_command(lab, warning), "the command does not show what fails")
     check(node.metric("hawser_unarchived_bytes") >= SEGMENTS << 20, "WAL was given up")
 

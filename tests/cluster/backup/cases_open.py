@@ -8,7 +8,7 @@ import signal
 import time
 
 import clusters
-from advice import follow
+from advice import follow, wait_over
 from backuplab import archive, directory
 from harness import check, only_full, scenario, wait_for
 from lab import BIN
@@ -54,9 +54,7 @@ def left_over(node):
 
 def wait_gone(run, node):
     wait_for("the copy to go", lambda: not left_over(node), 60, saw=lambda: left_over(node))
-    wait_for("the status to forget the copy",
-             lambda: "holds a temporary copy" not in run.hactl("status", status=None),
-             30, every=0.5)
+    wait_over(node.lab, "backups_open", 30)
 
 
 @scenario

@@ -1,6 +1,7 @@
 """Settings of PostgreSQL: those that decide who can follow, those that the agent owns, and values
 with which no server starts."""
 import fieldlab as frame
+from advice import findings
 from fieldlab import labs, row
 
 
@@ -85,7 +86,7 @@ def huge_pages_demanded(case):
     case.says("not applied: huge_pages\n", 30)
     frame.check(case.ask(case.primary, "SHOW shared_buffers") == "64MB", "a good value was lost")
     case.reset("huge_pages", "shared_buffers")
-    labs.wait_for("its line to go", lambda: "is not applied" not in case.lab.hactl("status").stdout)
+    labs.wait_for("its finding to end", lambda: not findings(case.primary, "setting_refused"))
     yield
 
 

@@ -142,7 +142,7 @@ def an_old_postgresql_is_noted_until_a_new_one_runs(run):
     check("deploy/hawser update" in labs.wait_for("the note", notes)[0], "it has no recipe")
     labs.wait_for("the status to exit with 0", lambda: lab.hactl("status").returncode == 0)
     run.note(lab.hactl("status").stdout + lab.hactl("doctor", check=True).stdout)
-    check("was built" not in str(lab.primary().drift()), "the note is among the warnings")
+    check("postgres_old" not in str(lab.primary().drift()), "the note is among the warnings")
     # One day this machine's major reaches its end of life, and no update ends that note.
     if any(f["id"].endswith("/major") for f in findings(lab.primary(), "postgres_old")):
         update()

@@ -224,8 +224,7 @@ def a_transaction_that_stays_open_is_ended_or_calls_the_work_off(run):
     lab.hactl("settings", "set", "HA_PAUSE=call-off", check=True)
     primary = settle(lab)
     idle, transaction = session(lab, gateway), open_transaction(lab, gateway)
-    done = lab.hactl("restart", primary.ip)
-    check(done.returncode != 0 and "not finish within HA_PAUSE_MS" in done.stderr, done.stderr)
+    check(lab.refusal("restart", primary.ip) == "transaction_open", "it has another cause")
     transaction.value("COMMIT")
     check(idle.value("SELECT 1") == "1" and primary.metric("hawser_holds_total") == 0,
           "work that was called off has held clients")

@@ -264,11 +264,10 @@ def a_long_transaction_is_ended_or_calls_the_work_off(run):
 
     settle(lab)
     transaction = Transaction(lab, lab.bouncers[0])
-    done = lab.hactl("restart", yields.ip)
-    check(done.returncode != 0 and "not finish within HA_PAUSE_MS" in done.stderr, done.stderr)
+    check(lab.refusal("restart", yields.ip) == "transaction_open", "it has another cause")
     go_on(loads)
     declare(goes)
-    labs.wait_for("the call-off", lambda: "switchover is postponed" in lab.hactl("status").stdout)
+    yields.wait_logged("rule=356", seconds=60)
     go_on(loads)
     if run.is_full:
         labs.holds_for("the primary to stay", lambda: yields.metric("hawser_reign") == 2, 60,

@@ -100,7 +100,7 @@ def a_source_that_dies_in_the_middle(run):
     cut_wal(n3, n2)
     n1.power_off()
     labs.wait_for("the declaration", lambda: lab.hactl("declare", n2.ip).returncode == 0)
-    fetching = r"rule=366 fetching the newest WAL from "
+    fetching = r"rule=366 .*"
     labs.wait_for("n2 to be sent to n3", lambda: log_times(n2, fetching + re.escape(n3.ip)), 30)
     check(not n2.is_writable(), "n2 was opened without what n3 has")
     at = labs.boottime_ns()
@@ -108,7 +108,7 @@ def a_source_that_dies_in_the_middle(run):
     lab.wait_primary(n2, seconds=30)
     took = (labs.boottime_ns() - at) / 1e9
     sent_to = [line for line in n2.log_text().splitlines() if "follow: ok" in line
-               or "fetching the newest WAL" in line]
+               or "rule=366" in line]
     check(log_times(n2, fetching), f"no word of a second choice: {sent_to}")
     w.wait_acks(labs.boottime_ns(), host=n2.ip)
     n1.start()

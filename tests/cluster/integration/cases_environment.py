@@ -79,7 +79,7 @@ def an_edited_file_is_no_consent_and_a_repeated_declaration_is_one(run):
     for late in "HACTL_CONSENT_UNTIL=1", "HACTL_PLANNED=":
         n2.exec("env", late, *[f"{k}={v}" for k, v in n2.full_env().items()], lab.hactl_path,
                 "declare", n2.ip, "--number", "0")
-    n2.wait_logged("proposing the new configuration")
+    n2.wait_logged("rule=130")
     labs.wait_for("the status to ask for a consent",
                   lambda: "switchover" in lab.hactl("status").stdout)
     labs.holds_for("writes wait", lambda: not lab.writable(), 8)

@@ -290,7 +290,7 @@ def the_declared_successor_fetches_what_it_lacks(run):
     n1.start()
     lab.wait_healthy()
     w.wait_acks(labs.boottime_ns())
-    check("fetching the newest WAL" in n2.log_text(), "it did not fetch")
+    check("rule=366" in n2.log_text(), "it did not fetch")
     no_two_primaries_and_none_lost(w, lab)
 
 

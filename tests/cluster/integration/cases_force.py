@@ -34,7 +34,7 @@ def the_last_of_three_is_forced(run):
     w.wait_acks(labs.boottime_ns(), host=n3.ip)
     check("forced, named dead" in lab.hactl("history").stdout, "the history does not say it")
     n2.kill_agent(labs.signal.SIGCONT)  # the operator was wrong about this one
-    labs.wait_for("n2 to find out", lambda: "as a new member" in n2.log_text())
+    labs.wait_for("n2 to find out", lambda: "rule=142" in n2.log_text())
     n1.start()
     lab.wait_healthy()
     check(lab.wait_primary() is n3, "somebody's return moved the primary")

@@ -21,10 +21,9 @@ def cluster_ids(lab):
 
 def waits_alone(node):
     """It has looked around, and goes on waiting; it founds nothing."""
-    labs.wait_for(f"{node.name} to look around", lambda: "1 of 3 members are running" in
-                  node.log_text() or "creating a new cluster" in node.log_text())
+    node.wait_logged("rule=111", "rule=112", "rule=115", seconds=60)
     labs.let_pass(3)
-    check("creating a new cluster" not in node.log_text(), f"{node.name}, alone, founds a cluster")
+    check("rule=115" not in node.log_text(), f"{node.name}, alone, founds a cluster")
     check(not os.path.exists(node.pgdata), f"{node.name}, alone, has made data")
 
 

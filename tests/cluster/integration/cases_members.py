@@ -24,7 +24,7 @@ def members_come_and_go_by_declaration(run):
     w.wait_acks(labs.boottime_ns())
     redeploy(lab, lab.nodes)
     wait_members(lab, lab.nodes)
-    check("asking to join again" in n4.log_text(), "n4 did not find out that it was removed")
+    check("rule=141" in n4.log_text(), "n4 did not find out that it was removed")
     check(lab.wait_primary() is n1, "a change of members moved the declared primary")
     w.wait_acks(labs.boottime_ns())
     no_two_primaries_and_none_lost(w, lab)

@@ -90,7 +90,7 @@ def an_older_deploy_counter_never_wins(run):
     n1.stop_agent()
     n1.start(PRIMARY_IP=n3.ip, HA_DECLARATION="4")
     labs.wait_for("n1 to say what its environment says",
-                  lambda: "the environment variables changed" in n1.log_text())
+                  lambda: "rule=130" in n1.log_text())
     lab.wait_healthy()
     labs.holds_for("an older deploy counter moves the primary to nobody",
                    lambda: lab.writable() in ([n2], []), 5)

@@ -208,7 +208,7 @@ def disk_fills(run, leave_mb):
     gap = labs.outage_ms(w.acks(), at, within_s=took / 1000 + 1)
     check("PANIC" not in n1.log_text(), "PostgreSQL came to its PANIC")
     wait_said(lab, "history", "switchover")
-    n1.wait_logged("deleting the ballast file")
+    n1.wait_logged("rule=343")
     n1.exec("rm", "-f", f"{n1.dir}/data/foreign")  # a standby, too, needs room
     lab.wait_healthy()
     acks, _ = no_two_primaries_and_none_lost(w, lab)

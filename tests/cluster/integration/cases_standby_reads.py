@@ -323,7 +323,7 @@ def fresh_reads_spare_bystanders_and_the_primary(run):
     n3.stop_agent()
     n3.exec("mount", "--bind", *server_without_recv(pathlib.Path(lab.dir, "postgres")))
     n3.start()
-    n3.wait_logged("cannot make a read wait")
+    n3.wait_logged("rule=450")
     check(state_of(n3) == "refused" and n3.http("/replica")[0] == 503, "gateways keep it")
     check(n3.metric("hawser_fresh_reads_failing") == 1, "no metric says so")
     with session(n3) as reader:

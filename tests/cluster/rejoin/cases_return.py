@@ -46,9 +46,7 @@ def a_copy_that_a_person_asks_for(run):
     lab = cluster(run)
     n1, _, n3 = lab.nodes
     n1.sql("CREATE TABLE kept AS SELECT generate_series(1, 100) AS i")
-    done = lab.hactl("reinit", n1.name)
-    check(done.returncode == 4 and "is the primary," in done.stdout + done.stderr,
-          f"reinit of the primary: {done.returncode}: {done.stdout}{done.stderr}")
+    check(lab.refusal("reinit", n1.name) == "is_primary", "the primary may be rebuilt")
     log = Since(n3)
     wait_idle(n3)
     done = lab.hactl("reinit", n3.name)

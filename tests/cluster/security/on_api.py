@@ -34,8 +34,8 @@ ROUTES = {
 RELOAD = ("POST", "/hawser/reload")
 
 
-def refused(run, attack, answer, words):
-    run.repelled(attack, answer[0] == 401 and words in answer[1], answer)
+def refused(run, attack, answer, reason):
+    run.repelled(attack, answer[0] == 401 and json.loads(answer[1])["reason"] == reason, answer)
 
 
 def try_every_role_on_every_route(run, node):
@@ -59,39 +59,39 @@ def try_every_role_on_every_route(run, node):
         check(answer[0] in (403, 404), f"an operator reaches {path}: {answer}")
     run.repelled("an operator spells the path of a recovery otherwise", True, answer)
     refused(run, "the observer's secret is used as an operator's", signing.request(
-        node, "operator", *RELOAD, secret=node.lab.secret("observer")), "not signed with")
+        node, "operator", *RELOAD, secret=node.lab.secret("observer")), "unauthenticated")
 
 
 def replay(run, n1, n2):
     line = signing.header(n2, "operator", *RELOAD)
     check(signing.send(n2, *RELOAD, line=line)[0] != 401, "a good request is refused")
     refused(run, "a request for n2 is sent to n1", signing.send(n1, *RELOAD, line=line),
-            "another agent")
-    refused(run, "a request is sent twice", signing.send(n2, *RELOAD, line=line), "")
+            "signature_stale")
+    refused(run, "a request is sent twice", signing.send(n2, *RELOAD, line=line), "signature_stale")
     to = signing.greeting(n1)["to"]
     refused(run, "its recipient is rewritten", signing.send(
-        n1, *RELOAD, line=re.sub("to=[^,]*", f"to={to}", line)), "not signed with")
+        n1, *RELOAD, line=re.sub("to=[^,]*", f"to={to}", line)), "unauthenticated")
     refused(run, "a request for another cluster with the same secrets", signing.request(
-        n1, "operator", *RELOAD, to=re.sub("/.*/", f"/{1:016x}/", to)), "another cluster")
+        n1, "operator", *RELOAD, to=re.sub("/.*/", f"/{1:016x}/", to)), "signature_stale")
     line = signing.header(n1, "operator", *RELOAD)
     for part, request in (("path", ("POST", "/hawser/restart")), ("body", (*RELOAD, "{}"))):
         refused(run, f"a request's {part} is changed", signing.send(n1, *request, line=line),
-                "not signed with")
-    for ahead, words in ((-11, "ago"), (-120, "Synchronize the clocks"), (120, "in the future")):
+                "unauthenticated")
+    for ahead in -11, -120, 120:
         refused(run, f"a request is dated {ahead:+} s",
-                signing.request(n1, "operator", *RELOAD, ahead=ahead), words)
+                signing.request(n1, "operator", *RELOAD, ahead=ahead), "signature_stale")
     now, nonce = int(time.time()), os.urandom(16).hex()
     old = signing.mac(signing.hkdf(n1.lab.secret("cluster"), "hawser http v1"), *RELOAD, now,
                       nonce, "")
     refused(run, "a signature of level 1, which names no agent", signing.send(
-        n1, *RELOAD, line=f"Authorization: Hawser t={now},n={nonce},h={old}"), "version 1")
+        n1, *RELOAD, line=f"Authorization: Hawser t={now},n={nonce},h={old}"), "unauthenticated")
     line = signing.header(n2, "operator", *RELOAD, ahead=9)
     check(signing.send(n2, *RELOAD, line=line)[0] != 401, "a request from ahead is refused")
     n2.kill_agent()
     n2.start()
     labs.wait_for("n2 to know its cluster", lambda: n2.status()["cluster_id"])
     refused(run, "a request dated ahead is repeated after a restart",
-            signing.send(n2, *RELOAD, line=line), "an earlier run")
+            signing.send(n2, *RELOAD, line=line), "signature_stale")
 
 
 @scenario

@@ -3,6 +3,7 @@ import os
 import re
 import signal
 
+from advice import findings
 from harness import check, only_full, scenario
 import clusters
 import lab as labs
@@ -289,7 +290,7 @@ def a_repair_of_the_gateways_roles_that_fails_is_in_the_status(run):
     node.kill_agent(signal.SIGHUP)
 
     def is_told():
-        return "logins through the gateways might fail" in lab.hactl("status").stdout
+        return any(f.get("rule") == 354 for f in findings(node, "logins_fail"))
     labs.wait_for("the status to tell", is_told, 60, every=0.3)
     node.sql(f"SELECT pg_terminate_backend(pid) {sleeper}")
     wait_lookup(node, login)

@@ -210,6 +210,6 @@ def strangers_cost_no_lease_and_little_time(run):
     run.note(f"a switchover: {calm:.0f} ms, amid strangers {crowded:.0f} ms")
     delayed = sum(refused(n, "delayed") for n in lab.nodes)
     run.repelled("a flood of handshakes and reads against the lease",
-                 not any("could not renew its" in n.log_text() for n in lab.nodes),
+                 not any("rule=318" in n.log_text() for n in lab.nodes),
                  f"no lease ran out; {delayed} requests had to wait")
     clusters.no_two_primaries_and_none_lost(writers, lab)

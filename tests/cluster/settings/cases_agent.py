@@ -2,6 +2,7 @@
 import signal
 
 import clusters
+from advice import findings
 from clusters import labs
 from harness import check, only_full, scenario
 
@@ -102,7 +103,7 @@ def sighup_reads_the_settings_file_and_a_wrong_one_changes_nothing(run):
         write(text)
         node.kill_agent(signal.SIGHUP)
         wait_priority(wanted)
-    check("ignores one of its" not in lab.hactl("status").stdout, "the fault is gone")
+    check(not findings(node, "agent_setting_refused"), "the corrected file is still a finding")
     node.env.pop("HA_SETTINGS_FILE")
 
 

@@ -242,11 +242,13 @@ def a_member_that_is_cut_off_shows_as_drift_and_catches_up(run):
     lab.cut(last)
     run.hactl("settings", "set", "doc.x=1")
     run.hactl("settings", "set", "doc.x=2")
-    wait_for("the drift", lambda: "n3: it has version 0 of the cluster's settings, but"
-             in lab.hactl("status").stdout, saw=lambda: lab.hactl("status").stdout)
+
+    def is_behind():
+        return '"document_behind"' in lab.hactl("status", "--json").stdout
+    wait_for("the drift", is_behind, saw=lambda: lab.hactl("status").stdout)
     lab.heal()
     wait_everywhere(lab, 2)
-    check("settings, but the latest" not in lab.hactl("status").stdout, "the drift stays")
+    check(not is_behind(), "the drift stays")
 
 
 def document_on(node):

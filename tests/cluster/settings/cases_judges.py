@@ -4,6 +4,7 @@ import errno
 import os
 import signal
 
+from advice import wait_finding
 from harness import check, scenario, wait_for
 from logins import REJECTS, check_refused, problem, wait_let_in, wait_refused, write
 
@@ -76,7 +77,7 @@ def a_judge_that_hangs_or_fails_stops_no_raft_and_opens_no_door(run):
     wait_refused(REJECTS, node, "guest", "g")
     check_refused(REJECTS, node, "mallory", "m")
     check("fixed, this node rejects all clients" in problem(node), problem(node))
-    wait_for("the verdict", lambda: "it rejects all client conn" in lab.hactl("status").stdout)
+    wait_finding(lab, "clients_rejected")
     os.rmdir(obstacle)
     wait_for("another attempt", lambda: not problem(node), 90)
     wait_let_in(node, "guest", "g")

@@ -11,6 +11,7 @@ from harness import check, wait_for
 
 ONE_WAY_US = 25_000  # 50 ms there and back
 LOSS = 100           # of 10,000 frames, each way
+EXIT_UNREACHABLE = 3
 # Small WAL segments: pg_rewind and base backups move whole ones, at the pace of a lossy line.
 ENV = {"POSTGRES_INITDB_ARGS": "--wal-segsize=1", "HA_BOOT_GRACE_MS": "2000"}
 
@@ -80,7 +81,7 @@ def hactl(lab, *args, status=0):
     """What it has printed. On a starved machine no agent may answer in time."""
     for _ in range(5):
         done = lab.hactl(*args, "--timeout", f"{120 * labs.stretch():.0f}", seconds=120)
-        if "no agent responds" not in done.stderr:
+        if done.returncode != EXIT_UNREACHABLE:
             break
     said = done.stdout + done.stderr
     check(done.returncode == status, f"hactl {' '.join(args)}: {done.returncode}: {said}")

@@ -453,8 +453,8 @@ def auto_fails_over_when_the_primarys_node_loses_its_power(stack, note, _is_full
     through = gateway.wait_write(time.monotonic())
     note(f"power-off to the first write (auto): {(first.received - at) / 1e9:.1f} s at the server, "
          f"{through - at_wall:.1f} s at most through Pgpool")
-    labs.wait_for("the status to miss a gateway", lambda: "Only one Pgpool-II" in stack.hactl(
-        third, "status", "--verbose", check_status=False).stdout, 60, 0.5)
+    labs.wait_for("the status to miss a gateway", lambda: '"one_gateway"' in stack.hactl(
+        third, "status", "--json", check_status=False).stdout, 60, 0.5)
     old.power_on()
     stack.wait_ready()
     # The declared primary has the right to come back under auto, once it streams.
