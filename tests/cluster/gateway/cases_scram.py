@@ -336,9 +336,15 @@ def the_superuser_needs_tls_at_pgpool_and_gets_into_a_full_server(run, lab):
         said = ask(g, "", sslmode="disable", port=port)
         check("pool_hba.conf" in said and "SSL off" in said, said)
     with contextlib.ExitStack() as held:
-        with contextlib.suppress(Broken):
-            for _ in range(50):
-                held.callback(Session(at(lab.nodes[0]), "one", [], False, user="filler").close)
+        def take_free_slots():
+            for n_taken in range(50):
+                try:
+                    held.callback(Session(at(lab.nodes[0]), "one", [], False, user="filler").close)
+                except Broken:
+                    return n_taken
+            return 50
+        # A short connection of an agent, or one of an earlier test, can still free a slot.
+        labs.wait_for("the server to stay full", lambda: take_free_slots() == 0, every=1)
         check((got := verdict(at(g), boss, True)).pid, got)
         check((got := verdict(at(g), login)).state == "53300", got)
         # Any login takes a reserved slot for a moment, so a direct client may need a second try.

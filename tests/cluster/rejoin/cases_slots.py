@@ -341,8 +341,8 @@ def a_restart_of_the_declared_primary_loses_no_slot_for_failover(run):
     check(lab.wait_successor(n1) is n3, "the successor is the standby without the slot")
     n3.sql("SELECT txid_current()")
     n1.start()
-    wait_for("the status to say why the role stays", lambda: (
-        "not have a usable copy of" in lab.hactl("status").stdout), every=0.3,
+    wait_for("the status to say why the role stays", lambda: any(
+        f.get("rule") == 220 and "slot" in f["text"] for f in n3.status()["findings"]), every=0.3,
         saw=lambda: lab.hactl("status").stdout)
     advance_until(n3, "the role to return", n1.is_writable)
     n1.sql("SELECT pg_replication_slot_advance('feed', pg_current_wal_lsn())")

@@ -173,7 +173,7 @@ def move_over(lab, reader, printed, note):
 
 
 @only_full
-def a_stack_of_the_last_release_gets_a_gateway_on_each_machine(run):
+def a_stack_of_release_0_4_gets_a_gateway_on_each_machine(run):
     cases_release.on_engines(
         run, 3, lambda lab, reader: move_over(lab, reader, shop.install(lab, reader), run.note),
-        files=cases_release.earlier_release(cases_recipe.LAST_RELEASE))
+        files=cases_release.earlier_release(cases_recipe.RELEASE_0_4))

@@ -139,6 +139,7 @@ def take_over(lab, reader):
     old = password_of(reader)
     cases_recipe.take_new_files(reader, "new")
     reader.shell(cases_recipe.recipe(), seconds=1500)
+    cases_recipe.work_without_ssh_and_prune(lab, reader)
     check(re.search(r"notes .* ok", reader.shell("deploy/hawser app list")), "it is not listed")
     reader.shell("deploy/hawser app password notes --new", seconds=900)
     new = password_of(reader)
@@ -151,9 +152,9 @@ def take_over(lab, reader):
 
 
 @only_full
-def an_application_of_the_last_release_is_taken_over(run):
+def an_application_of_release_0_4_is_taken_over(run):
     def follow(lab, reader):
         cases_recipe.install(lab, reader)
         take_over(lab, reader)
     cases_release.on_engines(run, 3, follow,
-                             files=cases_release.earlier_release(cases_recipe.LAST_RELEASE))
+                             files=cases_release.earlier_release(cases_recipe.RELEASE_0_4))

@@ -12,6 +12,8 @@ import neighbours
 import pages
 
 LAST_RELEASE = "4d05eeec"
+# The last release whose installations have two shared gateways, which keep copies of passwords.
+RELEASE_0_4 = "5979ed81"
 SERVICES = ("database", "pgpool")
 # As if the release files were made again: the tags are the same, and one file is new.
 PATCH = """for image in $(sed -nE 's/^RELEASE_(DATABASE|PGPOOL)_IMAGE=//p' deploy/common.sh); do
@@ -42,7 +44,7 @@ def in_all_tasks(lab, line):
     said = [node.docker("exec", container, "sh", "-c", line).stdout.strip()
             for node in lab.nodes for service in SERVICES
             for container in node.docker("ps", "-qf", f"name=hawser_{service}").stdout.split()]
-    check(len(said) == 5, f"not three databases and two gateways: {said}")
+    check(len(said) == 6, f"not three databases and three gateways: {said}")
     return set(said)
 
 
@@ -84,7 +86,7 @@ def recipe():
 def update_and_go_back(lab, reader, app, note):
     take_new_files(reader, "new")
     said = roll(reader, app, note, recipe())
-    check(re.search(r"Hawser: 0\.4\.0 -> 0\.\d.*\n +PostgreSQL: 17\.\d+ -> 17\.", said), said)
+    check(re.search(r"Hawser: 0\.5\.0 -> 0\.\d.*\n +PostgreSQL: 17\.\d+ -> 17\.", said), said)
     check(re.search(r"pgBackRest: 2\.[\d.]+ -> 2\.", said), said)
     check(revisions(lab) == {read(f"{reader.dir}/REVISION")[:8]}, "a task runs the former image")
     check("secret pgpool_users" not in said and "config /run" not in said, "a file has changed")
@@ -107,7 +109,8 @@ def patch_from_another_manager(lab, reader, app, note):
 
 
 def work_without_ssh_and_prune(lab, reader):
-    """In the home directory of the third manager, which has only got a copy."""
+    """In the home directory of the third manager, which has only got a copy. One node must run no
+    gateway, so that it can lose that image."""
     there = f"cd {lab.nodes[2].dir}/home && deploy/hawser"
     said = reader.shell(f"{there} distribute --ssh-user absent", lab.nodes[2])
     check("the deploy directory is not copied" in said, said)
@@ -146,6 +149,5 @@ def a_stack_of_the_last_release_is_updated_taken_back_and_patched(run):
                                   lab.nodes[2])
         update_and_go_back(lab, reader, app, run.note)
         patch_from_another_manager(lab, reader, app, run.note)
-        work_without_ssh_and_prune(lab, reader)
         expel_and_rotate(lab, reader)
     cases_release.on_engines(run, 3, follow, files=cases_release.earlier_release(LAST_RELEASE))

@@ -35,7 +35,7 @@ def follow_page(lab, packages):
     for machine in lab.nodes:
         machine.shell("cat >>/etc/hawser/hawser.env", input="".join(
             f"{name}={value}\n" for name, value in SETTINGS.items()))
-        written = machine.says(init).splitlines()
+        written = machine.says(f"{init.strip()} 2>/dev/null").splitlines()
         check(written == [x for x in lines.splitlines() if x.split("=")[0] not in SETTINGS],
               f"the page has other lines than {written}")
     first.refuses(init, "already specifies a primary")
