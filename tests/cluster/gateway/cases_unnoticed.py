@@ -84,6 +84,7 @@ def find_unharmed(run, make_work):
     return unharmed
 
 
+@only_full
 @alone
 def most_applications_do_not_notice_planned_work(run):
     unharmed = find_unharmed(run, kinds_of_work)

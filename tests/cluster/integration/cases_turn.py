@@ -5,6 +5,7 @@ Synchronous commits would hide a broken handover, so that is tried on the older 
 import signal
 import threading
 
+from advice import wait_finding
 from clusters import labs, no_two_primaries_and_none_lost, wait_settled
 from harness import check, scenario
 
@@ -91,10 +92,10 @@ def a_stop_that_waits_says_so_and_sigint_ends_the_wait(run):
     n3.power_off()
     labs.wait_for("n3 to be missed", lambda: lab.hactl("status").returncode == 5)
     n2.kill_agent(signal.SIGTERM)
-    labs.wait_for("the status to tell", lambda: (
-        "Stop waits: n2: the other members would have no majority" in lab.hactl("status").stdout))
+    finding = wait_finding(lab, "restart_waits", nodes=[n2])
+    check("no majority" in finding["text"], finding["text"])
     check(n2.metric("hawser_restart_waits") == 1, "no metric tells of the wait")
     n1.sql("CREATE TABLE meanwhile ()")
     n2.kill_agent(signal.SIGINT)
-    n2.wait_logged("stopping PostgreSQL")
+    n2.wait_logged("rule=500")
     check(labs.ends(n2.agent_popen, 60), "SIGINT does not end the wait")
