@@ -121,6 +121,8 @@ def a_dropped_table_comes_back_in_a_new_stack(stack, note, _is_full):
     reader.open("Point-in-time recovery", pages.BACKUPS)
     says(reader.shell(re.sub(r"s3://\S+ --time \S+", f"{backups} --time {moment}",
                              reader.next_block("").strip())), f"of cluster {cluster}")
+    # The last block needs a bucket with versions. The suite backup tests that restore.
+    check("--as-of" in reader.next_block(""), "the page has another block")
     note(f"deploy/hawser restore: {time.monotonic() - begun:.0f} s")
     primary = stack.wait_ready()
     check(stack.status(primary)["cluster_id"] != cluster, "it has the id of the old cluster")
