@@ -248,7 +248,8 @@ def a_cluster_secret_of_level_1_is_replaced_by_restarts(run):
     """The table of docs/guide/security.md. All other secrets are derived, and change with it."""
     derived = {f"{variable}_FILE": "" for name, (variable, _) in labs.SECRETS.items()
                if name != "superuser"}
-    lab = run.cluster(lease_ms=4000, env={**derived, **CALM["env"], "HA_LEGACY_SECRETS": "use"})
+    lab = run.cluster(lease_ms=4000, is_new=False,
+                      env={**derived, **CALM["env"], "HA_LEGACY_SECRETS": "use"})
     writers = run.writers(lab, threads=2)
     new = lab.secret_path("cluster")
     for env in ({"HA_CLUSTER_SECRET_OTHER_FILE": new},

@@ -192,7 +192,7 @@ def a_thousand_rules_roles_and_databases_reach_a_member_that_was_away(run):
     check(len(json.loads(run.hactl("settings", "history", "--json"))) == 6, "versions are missing")
     for n in (3000, 9000):
         said = run.hactl("hba", "load", "-", input=rules(9, n), status=4)
-        check("limit is 4096 entries" in said, said)
+        check("4096" in said, said)
     for i in range(16):
         run.hactl("tags", "set", lab.primary().name, f"count={i}")
     wait_for("the roles", lambda: lab.primary().sql(

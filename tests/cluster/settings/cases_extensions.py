@@ -7,6 +7,8 @@ from harness import Missing, check, only_full, wait_for
 
 PRELOADED = "pg_cron,pgaudit,pg_partman_bgw"
 PARTITIONS = "SELECT count(*) FROM pg_inherits WHERE inhparent = 'events'::regclass"
+# A gateway tests its connection as an ordinary client (tools/hapool/probe.c).
+GATEWAYS_PROBE = "/*NO LOAD BALANCE*/ SELECT pg_catalog.pg_is_in_recovery()"
 
 
 def is_installed(name):
@@ -31,7 +33,8 @@ def pgaudit_and_pg_stat_statements_see_only_the_clients(run):
     for node in lab.nodes:
         seen = [line for line in node.log_text()[marks[node]:].splitlines() if "AUDIT" in line]
         seen += node.sql("SELECT query FROM pg_stat_statements").splitlines()
-        ours = [text for text in seen if "pg_catalog." in text or "lock_timeout" in text]
+        ours = [text for text in seen if GATEWAYS_PROBE not in text
+                and ("pg_catalog." in text or "lock_timeout" in text)]
         check(not ours, f"{node.name} has recorded the agent's {ours[:3]}")
 
 

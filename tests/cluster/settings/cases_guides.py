@@ -33,7 +33,7 @@ def the_commands_of_the_guides_do_what_they_say(run):
     _, n2, n3 = lab.nodes
     labs.wait_for("a ready cluster", lambda: lab.hactl("status").returncode == 0)
     for page, outcome in PAGES.items():
-        commands = re.findall(r"^    hactl (.*)", read(f"{ROOT}/docs/guide/{page}.md"), re.M)
+        commands = re.findall(r"^(?:    )?hactl (.*)", read(f"{ROOT}/docs/guide/{page}.md"), re.M)
         check(commands, f"{page}.md has lost its commands")
         if page == "tags":  # with quorum, three members cannot spare one for a cascade
             run.hactl("settings", "unset", "HA_SYNC")

@@ -236,9 +236,9 @@ def a_library_is_loaded_and_an_interrupted_command_goes_on(run):
     """With --in-place the primary stays."""
     lab = run.shared()
     primary, names = lab.primary(), [n.name for n in standbys(lab)]
-    run.hactl("settings", "set", "shared_preload_libraries=pg_stat_statements")
+    run.hactl("settings", "set", "shared_preload_libraries=auto_explain")
     check(restart_pending(run, "--in-place") == names + [primary.name], "the order")
-    check("pg_stat_statements" in primary.sql("SHOW shared_preload_libraries"), "not loaded")
+    check("auto_explain" in primary.sql("SHOW shared_preload_libraries"), "not loaded")
 
     run.hactl("settings", "unset", "shared_preload_libraries")
     wait_read(lab)
