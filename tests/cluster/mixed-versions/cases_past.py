@@ -31,7 +31,7 @@ def a_machine_that_is_put_back_to_before_its_update(run):
     n.haagent = lab.programs.old
     p = n.start()
     check(labs.ends(p, 60) and p.returncode == EXIT_LEVEL, f"the old program: {p.returncode}")
-    for word in ("ev=raft_failed", f"level {LEVEL + 1}", "-next"):
+    for word in ("ev=raft_failed", f"version {LEVEL + 1}", "-next"):
         check(word in n.log_text()[said:], f"its log lacks {word!r}")
     w.wait_acks(labs.boottime_ns())
 
