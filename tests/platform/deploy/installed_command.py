@@ -144,6 +144,20 @@ def files_of_others_are_never_overwritten_and_fail_nothing():
                          "hawser is not installed")
 
 
+def the_copies_of_earlier_releases_get_the_command():
+    """Since 0.3.0, `distribute` has put the deploy directory into ~/hawser-deploy."""
+    with Managers() as swarm:
+        release = swarm.make_release(1, MEMBERS)
+        for number, commit in enumerate(("4d05eeec", "5979ed81", "d04ca5df"), 1):
+            swarm.shell(f"mkdir hawser-deploy; git -C {ROOT} archive {commit}:deploy >../old.tar\n"
+                        "tar -x -f ../old.tar -C hawser-deploy\n"
+                        "echo '# my comment' >>hawser-deploy/hawser.env", number)
+        swarm.shell(f"{release}/deploy/hawser distribute")
+        for number in 1, 2, 3:
+            yield from lacks(swarm.shell("hawser check; cat hawser-deploy/*.before", number),
+                             "everything is valid", "# my comment")
+
+
 def with_several_stacks_the_user_names_one():
     with installed() as swarm:
         ports = "PORT_DATABASE=5433\nHA_PEER_PORT=7421\nHA_HTTP_PORT=8009\nPGPOOL_PORT=7777\n"
@@ -258,6 +272,7 @@ def the_script_in_the_release_files_and_the_command_stay_in_step():
 CHECKS = (every_manager_gets_the_command_and_learns_what_its_path_needs,
           root_gets_the_command_for_all_users,
           files_of_others_are_never_overwritten_and_fail_nothing,
+          the_copies_of_earlier_releases_get_the_command,
           with_several_stacks_the_user_names_one, the_command_follows_an_update_and_a_rollback,
           the_image_has_all_that_the_scripts_need_and_no_settings,
           outdated_scripts_deploy_nothing_if_the_image_is_missing,
