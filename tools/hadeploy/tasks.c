@@ -95,14 +95,31 @@ set_cause(struct absence *a, enum absence_kind kind, const char *cause, const ch
     a->cure = cure;
 }
 
+static const json_t *
+node_of(const struct swarm *swarm, const json_t *task)
+{
+    return swarm_find(swarm->nodes, "ID", picture_text(task, "NodeID"));
+}
+
+/* A database keeps its ports until its hand-over and its checkpoint are done, and a gateway until
+ * its sessions have ended. On a node that is down, a task stays "running" for ever. */
+static bool
+awaits_previous_task(const struct swarm *swarm, const struct place *p)
+{
+    return IS(p->live, "Status.State", "pending") && IS(p->ended[0], "Status.State", "running") &&
+           IS(node_of(swarm, p->ended[0]), "Status.State", "ready");
+}
+
 /* One failure is no verdict: each task fails once when its node reboots. */
 static void
-judge_place(struct absence *a, const struct place *p)
+judge_place(const struct swarm *swarm, struct absence *a, const struct place *p)
 {
     const char *more = "docs/troubleshooting.md#a-task-does-not-start";
 
     if (IS(p->live, "Status.State", "running")) {
         set_cause(a, ABSENCE_NONE, "", "");
+    } else if (awaits_previous_task(swarm, p)) {
+        set_cause(a, ABSENCE_COMING, "its previous task is still stopping", "");
     } else if (IS(p->live, "Status.State", "pending") && !IS(p->live, "Status.Err", "")) {
         set_cause(a, ABSENCE_FAILS, format("its task is pending: %s", said_of(p->live)), more);
         a->is_pending = true;
@@ -150,11 +167,8 @@ judge_member(const struct swarm *swarm, const char *role, const char *address)
                   ABSENCE_HELD,
                   format("the node's label '%s' does not allow the task to run there", role),
                   format("docker node update --label-add %s=true %s", role, name));
-    } else if (IS(p.live, "Status.State", "pending") && IS(p.ended[0], "Status.State", "running")) {
-        /* That one has the ports until its hand-over and its checkpoint are done. */
-        set_cause(&a, ABSENCE_COMING, "its previous task is still stopping", "");
     } else {
-        judge_place(&a, &p);
+        judge_place(swarm, &a, &p);
     }
     return a;
 }
@@ -207,8 +221,7 @@ lacks_a_node(const struct swarm *swarm)
 static const char *
 node_name(const struct swarm *swarm, const json_t *task)
 {
-    return picture_text(swarm_find(swarm->nodes, "ID", picture_text(task, "NodeID")),
-                        "Description.Hostname");
+    return picture_text(node_of(swarm, task), "Description.Hostname");
 }
 
 size_t
@@ -240,7 +253,7 @@ absent_gateways(const struct swarm *swarm, const char *name, struct absence out[
             (void)json_object_set(judged, key, json_true());
             out[n] = (struct absence){
                 .who = format("a gateway %s%s%s", name, *node != '\0' ? " on " : "", node)};
-            judge_place(&out[n++], &p);
+            judge_place(swarm, &out[n++], &p);
         }
     }
     /* A gateway may wait for a node that is away, as long as another gateway serves. */

@@ -225,8 +225,9 @@ def what_does_not_run_has_swarms_cause():
     def pending(swarm):
         return swarm.history(2, "pending", error="no suitable node", service="pgpool")
 
-    def after(state):
-        swarm = Swarm().history(3, "shutdown", "pending", error="port already in use")
+    def after(state, service="database"):
+        swarm = Swarm().history(3, "shutdown", "pending", error="port already in use",
+                                service=service)
         swarm.tasks[-2]["Status"]["State"] = state
         return swarm
 
@@ -238,6 +239,9 @@ def what_does_not_run_has_swarms_cause():
             (Swarm().history(3, "rejected", "starting"), "coming", "is starting"),
             (after("running"), "coming", "its previous task is still stopping"),
             (after("shutdown"), "blocked", "its task is pending: port already in use"),
+            (after("running", "pgpool"), "coming", "its previous task is still stopping"),
+            (after("shutdown", "pgpool"), "blocked", "port already in use"),
+            (after("running", "pgpool").node(3, "Status", State="down"), "lost", "already in use"),
             (pending(Swarm()), "blocked",
              "pgpool is not running: its task is pending: no suitable"),
             (pending(Swarm().node(3, "Status", State="down")), "lost", "no suitable node"),
