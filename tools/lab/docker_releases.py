@@ -1,4 +1,4 @@
-"""The Docker engine of a Debian release, with its client, containerd and runc, in the cache.
+"""The Docker engine of a Debian release, with its client, Compose, containerd and runc, in the cache.
 
 Each release is downloaded once. To get its later updates, remove its directory from the cache.
 """
@@ -20,8 +20,8 @@ class Release(NamedTuple):
 # Debian 12 has Docker 20.10, the oldest version that Hawser supports.
 OLDEST, NEWEST = "bookworm", "forky"
 RELEASES = {OLDEST: Release("tini", False),
-            "trixie": Release("docker-cli tini", False),
-            NEWEST: Release("docker-cli tini-static", True)}
+            "trixie": Release("docker-cli docker-compose tini", False),
+            NEWEST: Release("docker-cli docker-compose tini-static", True)}
 PROGRAMS = ("dockerd", "docker", "docker-proxy", "containerd", "containerd-shim-runc-v2", "runc")
 LIBRARIES = ("libc6", "libseccomp2")
 
@@ -45,9 +45,13 @@ def unpack(release: str, work: Path, place: Path) -> None:
     for library in root.rglob("libseccomp.so.*"):  # Debian 12 has it in another directory
         shutil.copy(library, new / "lib")
     shutil.copy(root / "usr/bin/tini-static", new / "bin/docker-init")
-    for name in PROGRAMS:
-        program = new / "bin" / name
-        shutil.copy(sorted(glob.glob(f"{root}/usr/*bin/{name}"), key=os.path.islink)[0], program)
+    sources = [sorted(glob.glob(f"{root}/usr/*bin/{name}"), key=os.path.islink)[0]
+               for name in PROGRAMS]
+    # Debian 12's Compose 1.29 is installed on the machine. It fails on the newer engines when it
+    # recreates a container.
+    for source in sources + glob.glob(f"{root}/usr/libexec/docker/cli-plugins/docker-compose"):
+        program = new / "bin" / os.path.basename(source)
+        shutil.copy(source, program)
         needs = run("ldd", str(program), check=False)
         if "not found" in needs.stdout + needs.stderr:
             link_to_own_libraries(program, place / "lib")
