@@ -146,7 +146,8 @@ def a_logical_slot_outlives_a_crash_but_not_a_switchover_and_back(run):
 
 @only_full
 def slots_of_people_cost_nothing_at_rest(run):
-    """Nobody asks for them and the agents seldom wake up; a change is copied all the same."""
+    """Nobody asks for them, and the agents wake up about as often as without them. A change is
+    copied all the same."""
     def wake_ups():
         woken = []
         for n in lab.nodes:
@@ -157,13 +158,17 @@ def slots_of_people_cost_nothing_at_rest(run):
     def logins():
         return n1.log_text().count("connection authorized: user=replicator")
 
+    def wake_ups_per_second(seconds):
+        before, begun = wake_ups(), time.monotonic()
+        labs.let_pass(seconds)
+        return max(a - b for a, b in zip(wake_ups(), before)) / (time.monotonic() - begun)
+
     def rests():
-        before, begun = (logins(), wake_ups()), time.monotonic()
-        labs.let_pass(8)
-        most = max(a - b for a, b in zip(wake_ups(), before[1])) / (time.monotonic() - begun)
-        return logins() == before[0] and most < 20
+        before = logins()
+        return wake_ups_per_second(8) < without_slots + 5 and logins() == before
     lab = cluster(run, env={"POSTGRESQL_CONF": "log_connections=on"})
     n1, n2, _ = lab.nodes
+    without_slots = min(wake_ups_per_second(4) for _ in range(3))
     n1.sql("SELECT pg_create_physical_replication_slot('first', true)")
     labs.wait_for("the standby to have the slot", lambda: "first" in slots(n2), 30)
     check(logins() > 0, "the log does not show the standbys' sessions")
