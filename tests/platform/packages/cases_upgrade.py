@@ -83,7 +83,7 @@ def an_upgrade_waits_for_a_member_and_can_be_taken_back(run):
     third.shell("systemctl stop hawser-agent")
     first.give(debs.files(run.packages(is_next=True)))
     first.shell(debs.blocks("Upgrades")[0])
-    first.wait_logged(f"waiting (not in service: {third.ip})", seconds=60)
+    first.wait_logged(f"not in service: {third.ip}", seconds=60)
     waits = f"delaying the restart of {first.name}: not in service: {third.ip}"
     labs.wait_for("the status of another machine to show it",
                   lambda: waits in second.says("hactl status || true"), 60, every=1)
