@@ -1,4 +1,4 @@
-"""The Docker engine of a Debian release, with its client, Compose, containerd and runc, in the cache.
+"""The Docker engine of a Debian release, with its client, Compose and runtimes, in the cache.
 
 Each release is downloaded once. To get its later updates, remove its directory from the cache.
 """
