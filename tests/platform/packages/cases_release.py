@@ -61,6 +61,7 @@ def earlier_release(commit):
     """The directory of that release's files, which is kept for all later runs."""
     place = f"{engines.CACHE}/release-files-{commit}"
     if not os.path.exists(place):
+        os.makedirs(engines.CACHE, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=engines.CACHE) as clone:
             labs.run("git", "clone", "-q", ROOT, clone)
             labs.run("git", "-C", clone, "checkout", "-q", commit)
