@@ -176,6 +176,7 @@ class Browser:
 
     def save_picture(self, path, down_to="footer"):
         """pngquant, if it is installed, makes the file a third as large."""
+        self.js("scrollTo(0, 0)")  # a dialog and its shade cover only what the window shows
         data = self.screenshot(down_to)
         if shutil.which("pngquant"):
             data = subprocess.run(["pngquant", "--nofs", "--strip", "-"], input=data,

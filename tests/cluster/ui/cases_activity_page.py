@@ -34,7 +34,6 @@ def only_an_operator_sees_the_activity_and_statements_stay_text(run):
     wait_activity(page, "Show activity", MARKUP)
     check("waiting for a lock" in page.text("#activity .depth-1"), page.text("#activity"))
     check(not page.texts("#activity img"), "a statement has become markup")
-    run.picture("activity")
     page.activate("Sign out (operator)")
     check(MARKUP not in page.text("body"), "the statements outlast the session")
 
