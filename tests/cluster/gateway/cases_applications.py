@@ -13,7 +13,7 @@ from clusters import wait_settled
 from gatewaylab import others
 import gateways
 from gateways import APP, labs
-from harness import check, only_full, stretch
+from harness import Missing, check, only_full, stretch
 import pages
 
 JARS = f"{JAR}:/usr/share/java/HikariCP.jar:/usr/share/java/slf4j-api.jar"
@@ -46,6 +46,9 @@ def start(lab, name):
 @only_full
 @sharing
 def the_guides_frameworks_reach_both_addresses_and_outlive_a_switchover(_run, lab):
+    for program, *_ in FRAMEWORKS.values():
+        if not shutil.which(program):
+            raise Missing(f"{program}, which ./test --full installs")
     old, gateway, place = wait_settled(lab), lab.gateways[0], f"{lab.dir}/drivers"
     new = others(lab, old)[0]
     gateway.wait_right()

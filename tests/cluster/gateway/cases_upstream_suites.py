@@ -32,7 +32,10 @@ USE_TZ = False
 
 def shared(run):
     if SHARED["lab"] is None:
-        lab = SHARED["lab"] = new_lab(run, gateways=1)
+        # With feedback from the standbys, it depends on timing whether VACUUM marks the pages as
+        # visible to all, and PostgreSQL's suite compares plans that depend on that.
+        lab = SHARED["lab"] = new_lab(run, gateways=1,
+                                      env={"POSTGRESQL_CONF": "hot_standby_feedback=off"})
         lab.is_kept = False
         lab.up()
         lab.start()
