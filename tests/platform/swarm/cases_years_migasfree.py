@@ -111,7 +111,7 @@ def move_in(inv):
     inv.edit()
     reader.type()
     inv.check_rows(inv.stack.primary, 5432)
-    says(reader.shell("! deploy/hawser deploy --env-py stack.conf"), "nothing was changed")
+    says(reader.shell("! deploy/hawser deploy --env-py stack.conf"), "--replace")
     reader.open("2.", PAGE)
     reader.type()
     query = reader.next_block("")
