@@ -118,8 +118,8 @@ def a_running_server_is_imported(stack, _note, _is_full):
         reader.open("5.", IMPORT)
         cutover = ThreadPoolExecutor(1).submit(
             reader.shell, reader.next_block("").strip() + " 2>&1 | tee cutover.log")
-        labs.wait_for("the cut-over to be ready", lambda: cutover.done() or "ready" in reader.shell(
-            "cat cutover.log 2>&1 || true"), 120, 1)
+        labs.wait_for("the cut-over to be ready", lambda: cutover.done() or "all checks passed" in
+                      reader.shell("cat cutover.log 2>&1 || true"), 120, 1)
         write(4)
         at_source(reader.next_block("").replace("restart", "-l log restart"))
         says(cutover.result(), "no data was lost", f"{far.ip} is read-only")
