@@ -77,7 +77,7 @@ def one_that_has_more_is_rewound(lab, old, reader):
     writer.kill()
     lab.heal()
     wait_whole(lab)
-    reader.wait_logged("is rewound to")
+    reader.wait_logged("rule=374")
     return new
 
 

@@ -7,7 +7,7 @@ from clusters import labs, wait_settled
 from harness import check, only_full, read, scenario
 from cases_refuse import refuses
 
-AWAITS = "waiting to join its existing cluster"
+AWAITS = "rule=871"
 
 
 def boot_without_volumes(lab, nodes, **env):

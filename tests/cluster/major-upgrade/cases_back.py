@@ -25,10 +25,10 @@ def a_held_upgrade_is_undone(run):
     check(up.checksums(n2) == sums, "the standby does not serve reads meanwhile")
     says(lab.hactl("status").stdout, "To roll back, run")
 
+    logged = len(n2.log_text())
     says(upgrade(lab, "--undo"), "was not performed: an administrator requested it")
     up.wait_whole(lab, OLD, sums).sql("CREATE TABLE afterwards ()")
-    check("ev=clone" not in n2.log_text().partition("upgrade was canceled")[2],
-          "the standby was copied anew")
+    check("ev=clone" not in n2.log_text()[logged:], "the standby was copied anew")
 
 
 @only_full

@@ -56,7 +56,7 @@ def a_subscription_goes_on_where_it_was(run):
         up.begin(lab, NEW)
         pause.reached(n1)
         publisher.run("pg_ctl", "stop", "-D", f"{publisher.dir}/data")
-    n1.wait_logged("restarting with the programs")  # meanwhile no agent answers hactl
+    n1.wait_logged("ev=exit")  # meanwhile no agent answers hactl
     lab.wait_primary()
     check("problem:" not in upgrade(lab, NEW), "the problem of the attempt before is repeated")
     check(n1.sql(position) == before != "0/0", f"at {n1.sql(position)}, was at {before}")

@@ -164,7 +164,7 @@ def the_loop_waits_for_no_disk_and_no_name(run):
         old.power_off()
         lab.wait_primary(node)
         node.sql(OWNED)
-        node.wait_logged("was set by ALTER SYSTEM")
+        node.wait_logged("ev=setting_removed")
         with open(f"{node.pgdata}/postgresql.conf", "a", encoding="utf-8") as f:
             f.write("work_mem = 5MB\n")
         node.wait_logged("Hawser's settings back to the end")
