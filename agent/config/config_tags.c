@@ -418,8 +418,9 @@ config_tags_judge_labels(const char *labels, const struct core_config *core, str
         if (document_unset(&doc, &entry)) {
             return err_set(err,
                            HA_EINVAL,
-                           "cannot set the tags of %s: %s is set by two labels of that Swarm node; "
-                           "remove one of them",
+                           "on the Swarm node %s, the tag %s is set by two labels. List them with "
+                           "`docker node inspect NODE`, and remove one with `docker node update "
+                           "--label-rm LABEL NODE`",
                            label.address,
                            tag_of(&entry).name);
         }

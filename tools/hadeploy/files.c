@@ -43,7 +43,7 @@ about_unknown(const char *name)
     const char *like = nearest(name, strlen(name) / 3, settable);
 
     return why_not(name) != NULL
-               ? format("%s: the stack does not support it; %s", name, why_not(name))
+               ? format("%s: you cannot set this variable on a Swarm; %s", name, why_not(name))
                : format("%s: unknown variable. %sThe example hawser.env lists Hawser's variables. "
                         "To pass a variable to another program, list its name in HA_SERVER_ENV or "
                         "HA_INITDB_ENV",

@@ -125,6 +125,7 @@ find_failover(const struct finder *f)
     const struct state *s = &p->core->state;
     const struct reign_row *row = state_reign(s, s->opened_reign);
     const struct reign_row *before = failed_reign(p);
+    char to_do[512];
     char item[24];
 
     if (before == NULL) {
@@ -136,7 +137,7 @@ find_failover(const struct finder *f)
         "Failover: %s has replaced %s as the primary%s",
         name_at(p, row->holder_address),
         name_at(p, before->holder_address),
-        reign_left_bytes(row) > 0 ? ", but did not receive all of its latest changes (WAL)" : "");
+        reign_left_bytes(row) > 0 ? ", but did not receive the old primary's last changes" : "");
 
     if (row->consent == CONSENT_NONE && s->sync_count > 0 && reign_left_bytes(row) == 0) {
         put_text(finding,
@@ -146,12 +147,18 @@ find_failover(const struct finder *f)
         put_bool(finding, "is_lossless", true);
     }
     finding_blame(finding, before->holder_address);
-    finding_advise(
-        finding,
-        "No urgent action is needed if `hactl status` shows the old primary as a standby again. To "
-        "find out why it failed, run `uptime` on its machine to check for a reboot, and `dmesg` to "
-        "check for memory or disk errors. To see the sequence of events, run:",
-        "hactl events");
+    (void)snprintf(
+        to_do,
+        sizeof to_do,
+        "%s To find out why the old primary failed, run `uptime` on its machine to check for a "
+        "reboot, and `dmesg` to check for memory or disk errors. To see the sequence of events, "
+        "run:",
+        reign_left_bytes(row) > 0
+            ? "Any commit in those changes is missing from the database. When the old primary is "
+              "back, `hactl diverged` lists the commits that Hawser has saved."
+            : "No urgent action is needed if `hactl status` shows the old primary as a standby "
+              "again.");
+    finding_advise(finding, to_do, "hactl events");
     (void)snprintf(item, sizeof item, "%llu", (unsigned long long)row->reign);
     finding_set_item(finding, item);
 }

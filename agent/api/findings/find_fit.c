@@ -99,7 +99,9 @@ add_long_delays(const struct finder *f)
 
             finding_advise(
                 finding,
-                "Raise HA_SLOT_TTL to twice the delay with `hactl settings set "
+                "The slot makes the primary keep the changes that this standby still needs. "
+                "Without it, Hawser might have to copy all data to the standby again. Raise "
+                "HA_SLOT_TTL to twice the delay with `hactl settings set "
                 "HA_SLOT_TTL=SECONDS`, or shorten the delay with `hactl tags set NODE delay=TIME`.",
                 NULL);
             finding_set_item(finding, "delay");

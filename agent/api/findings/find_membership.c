@@ -346,9 +346,11 @@ warn_of_lost_state(const struct finder *f, const struct picture_member *m)
             to_do,
             sizeof to_do,
             m->id == s->holder
-                ? "You can continue without that member, but you lose any commits that exist only "
-                  "there. To do so, run: hactl failover %s --force --dead %s"
-                : "To continue without that member and its data, run: hactl recover %s --dead %s",
+                ? "Waiting does not help, because the other member alone is not a majority. You "
+                  "can continue with the other member, but you lose any commits that it has not "
+                  "received. To do so, run: hactl failover %s --force --dead %s"
+                : "Waiting does not help, because the other member alone is not a majority. To "
+                  "continue with the other member and its data, run: hactl recover %s --dead %s",
             p->self->address,
             m->address);
     }

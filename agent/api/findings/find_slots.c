@@ -104,9 +104,10 @@ find_uncopied_slots(const struct finder *f)
 
         finding_set_label(finding);
         finding_advise(finding,
-                       "A copy becomes usable after the slot's client has confirmed new changes, "
-                       "so check that the client is running. Also check that the setting "
-                       "hot_standby_feedback is not turned off.",
+                       "A slot records how far a program, such as Debezium, has read the "
+                       "database's changes. The standbys can copy the slot only after that program "
+                       "has read new changes, so check that it is running. Also check that "
+                       "`hactl settings list hot_standby_feedback` does not show `off`.",
                        NULL);
     }
 }

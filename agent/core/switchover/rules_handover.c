@@ -154,7 +154,7 @@ obstacle(const struct core *core)
         return "the chosen standby is not replaying WAL";
     }
     return core->raft.leader == 0
-               ? "the agents have no coordinator (Raft leader) that could promote the standby"
+               ? "the members are electing a coordinator, or too few of them can reach each other"
                : NULL;
 }
 

@@ -154,7 +154,7 @@ WRONG = (
     ("POSTGRESQL_CONFIG=a=1", "unknown variable. Did you mean POSTGRESQL_CONF?"),
     ("LD_PRELOAD=/x.so", "line 2: LD_PRELOAD: unknown variable. The example hawser.env"),
     ("PRIMARY_IP=192.0.2.12", "line 2: PRIMARY_IP is already set in line 1"),
-    ("HA_PRIORITY=200", "line 2: HA_PRIORITY: the stack does not support it; it applies to a"),
+    ("HA_PRIORITY=200", "line 2: HA_PRIORITY: you cannot set this variable on a Swarm; it"),
     ("POSTGRES_PASSWORD=hUsH", "its name in SUPERADMIN_PASS_SECRET"),
     ('HA_SYNC="hUsH', "line 2: HA_SYNC: the quote is not closed"),
     ("BASH_ENV=/x.sh", "line 2: BASH_ENV: unknown variable"),

@@ -268,7 +268,7 @@ app_undo(struct app *app)
                           SQL("SELECT datname" SWAP_KEPT
                               " AND datname ~ '_before_.{15}$' ORDER BY right(datname, 15) DESC",
                               app->name));
-    char text[3 * SQL_NAME_MAX];
+    char text[4 * SQL_NAME_MAX];
 
     if (*kept == '\0' && app->err.code == HA_OK) {
         (void)err_set(
@@ -282,7 +282,8 @@ app_undo(struct app *app)
     (void)snprintf(
         text,
         sizeof text,
-        "Switch back to %s? It lacks everything that was committed after it was replaced.",
+        "Switch back to %s? That database lacks the changes made since the restore or load. "
+        "Hawser keeps the current database under another name.",
         kept);
     app_confirm(app, text);
     (void)snprintf(

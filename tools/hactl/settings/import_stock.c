@@ -79,11 +79,11 @@ import_stock_sift(const struct change *ch, const struct patroni_file *file, json
         } else if (!is_stock(s, present)) {
             (void)json_array_append_new(
                 warnings,
-                json_sprintf("%s=%s is only initdb's default value, and replaces this cluster's "
-                             "%s. To undo that, run: hactl settings unset %s",
+                json_sprintf("the import changes %s from %s to %s, which is only PostgreSQL's "
+                             "default. To keep the earlier value, run: hactl settings unset %s",
                              s->name,
-                             value,
                              present,
+                             value,
                              s->name));
         }
     }
