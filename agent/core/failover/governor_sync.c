@@ -108,6 +108,19 @@ is_writer_before_here(const struct core *core,
            lineage_extend(behind->lineage, behind->timeline, s->fork_lsn) == s->lineage;
 }
 
+/* The standbys that may have confirmed a commit of the holder, and do not report their WAL. */
+static unsigned
+count_unheard(const struct core *core, const struct candidate *list, size_t n)
+{
+    unsigned n_unheard = sync_lost(&core->state);
+
+    for (const struct candidate *c = list; c < list + n; c++) {
+        n_unheard += c->member->kind == MEMBER_DATABASE && c->member->id != core->state.holder &&
+                     !is_heard(core, c) && !has_confirmed_nothing(core, c);
+    }
+    return n_unheard;
+}
+
 /* The record may rely on a new holder alone, until a standby has caught up with it. If every commit
  * has waited for more standbys than can have reached its timeline, it has acknowledged nothing.
  * Then what it was appointed with is enough. */
@@ -118,12 +131,8 @@ has_holder_acknowledged_nothing(const struct core *core,
                                 const struct candidate *most)
 {
     const struct state *s = &core->state;
-    unsigned n_unheard = sync_lost(s);
+    const unsigned n_unheard = count_unheard(core, list, n);
 
-    for (const struct candidate *c = list; c < list + n; c++) {
-        n_unheard += c->member->kind == MEMBER_DATABASE && c->member->id != s->holder &&
-                     !is_heard(core, c) && !has_confirmed_nothing(core, c);
-    }
     /* Once its timeline is given up, it is one more member that cannot be heard. */
     if (!s->is_never_alone || n_unheard >= sync_least_confirmed(s) + state_is_accepting(s)) {
         return false;
@@ -151,6 +160,7 @@ governor_is_sure(struct core *core,
     const struct state *s = &core->state;
     const uint32_t needed = sync_heard_needed(s);
     bool is_owner_heard = false;
+    bool is_wal_missing = false;
     uint64_t heard = 0;
     uint64_t diverged = 0;
 
@@ -175,12 +185,18 @@ governor_is_sure(struct core *core,
     for (const struct candidate *c = list; *most != NULL && c < list + n; c++) {
         if (copies_replayed_lsn(core, c) > (*most)->status->pg.lsn) {
             heard &= ~sync_bit(s, c->member->id);
+            is_wal_missing = true;
         }
     }
     /* What those confirmed of older timelines lies before the fork. */
     if (*most != NULL && (*most)->status->pg.timeline == s->timeline &&
         (*most)->status->pg.lineage == s->lineage && (*most)->status->pg.lsn >= s->fork_lsn) {
         heard |= diverged;
+        /* Each commit of a new holder has waited for `sync_floor` standbys. If fewer are unheard,
+         * one that is heard has the commit, so the holder's own word adds nothing. */
+        if (s->is_opened && !is_wal_missing && count_unheard(core, list, n) < s->sync_floor) {
+            heard |= sync_bit(s, s->holder) & sync_alive(s);
+        }
     }
     if (*most != NULL && (is_owner_heard || sync_size(heard) >= needed ||
                           has_holder_acknowledged_nothing(core, list, n, *most))) {

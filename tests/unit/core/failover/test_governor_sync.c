@@ -59,12 +59,9 @@ appoint_unopened(unsigned holder)
 }
 
 /* Those members let go of the holder and say what they have. */
-static bool
-is_sure(unsigned heard)
+static void
+report(unsigned heard)
 {
-    const struct candidate *most;
-    bool is_sure;
-
     for (unsigned i = 0; i < N; i++) {
         words[i] = (struct status){.id = i + 1,
                                    .frozen_reign = core.state.reign,
@@ -78,6 +75,15 @@ is_sure(unsigned heard)
                                      .status = &words[i],
                                      .is_fresh = (heard >> i & 1) != 0};
     }
+}
+
+static bool
+is_sure(unsigned heard)
+{
+    const struct candidate *most;
+    bool is_sure;
+
+    report(heard);
     is_sure = governor_is_sure(&core, &fx, list, N, &most);
     assert_int_equal(most != NULL, heard != 0);
     return is_sure;
@@ -132,6 +138,56 @@ a_lost_member_of_the_set_may_have_followed_the_holder(void **state)
     assert_false(is_sure(1U << A | 1U << B));
 }
 
+/* C has replaced A, and is lost before the record has stopped relying on it. B has followed it to
+ * the new timeline, and A is back on the old one. */
+static void
+lose_followed_successor(unsigned heard)
+{
+    struct state *s = &core.state;
+
+    begin();
+    appoint_unopened(C);
+    s->opened_reign = 2;
+    s->is_opened = s->is_never_alone = true;
+    s->timeline = s->history[1].timeline = 2;
+    s->sync_floor = 1;
+    s->fork_lsn = 200;
+    report(heard);
+    words[B].pg.timeline = 2;
+    words[B].pg.lsn = 300;
+}
+
+static bool
+is_sure_of_b(void)
+{
+    const struct candidate *most;
+
+    return governor_is_sure(&core, &fx, list, N, &most) && most == &list[B];
+}
+
+static void
+a_standby_beyond_the_fork_has_all_commits_if_no_other_is_unheard(void **state)
+{
+    (void)state;
+    lose_followed_successor(1U << A | 1U << B);
+    assert_true(is_sure_of_b());
+
+    lose_followed_successor(1U << B); /* A may have confirmed a commit that B lacks */
+    assert_false(is_sure_of_b());
+
+    lose_followed_successor(1U << A | 1U << B);
+    core.state.sync_floor = 0; /* C may have committed alone, or with a member that has left */
+    assert_false(is_sure_of_b());
+
+    lose_followed_successor(1U << A | 1U << B);
+    words[B].pg.lsn = 199;
+    assert_false(is_sure_of_b());
+
+    lose_followed_successor(1U << A | 1U << B);
+    core.replayed[A].lsn = 301; /* A has lost WAL that it may have confirmed */
+    assert_false(is_sure_of_b());
+}
+
 int
 main(void)
 {
@@ -140,6 +196,7 @@ main(void)
         cmocka_unit_test(the_last_primary_has_all_that_it_acknowledged),
         cmocka_unit_test(a_reign_that_is_not_open_on_record_may_have_been_served),
         cmocka_unit_test(a_lost_member_of_the_set_may_have_followed_the_holder),
+        cmocka_unit_test(a_standby_beyond_the_fork_has_all_commits_if_no_other_is_unheard),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
