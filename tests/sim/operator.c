@@ -286,8 +286,17 @@ operator_misses_standby(struct sim *sim)
     /* Such a log cannot hold a suspension, and the status asks to add a standby. */
     const bool is_of_older_level = level_at_force != 0 && level_at_force < LEVEL_SUSPENSION;
 
-    return picture.leader != NULL && standstill_do_commits_wait(&picture.leader->status) &&
-           advice.n_steps > 0 && (advice.steps[0].action == ACTION_START || is_of_older_level);
+    /* The standby to add is a configured member that has never joined. */
+    const bool is_standby_asked_for = picture.n < governor->core.state.declaration.n_members &&
+                                      advice.n_steps > 1 &&
+                                      advice.steps[1].action == ACTION_SYNC_ON;
+
+    /* A primary that has just started keeps its clients out, instead of letting commits wait. */
+    return picture.leader != NULL &&
+           (picture.leader->status.is_closed ||
+            standstill_do_commits_wait(&picture.leader->status)) &&
+           advice.n_steps > 0 &&
+           (advice.steps[0].action == ACTION_START || is_of_older_level || is_standby_asked_for);
 }
 
 bool

@@ -372,6 +372,19 @@ advise_better_copy(const struct facts *f)
                  fetcher != NULL ? fetcher : fullest(f));
 }
 
+static bool
+has_standby(const struct facts *f)
+{
+    const struct picture *p = f->picture;
+
+    for (const struct picture_member *m = p->members; m < p->members + p->n; m++) {
+        if (m->kind == MEMBER_DATABASE && m != f->holder) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* False unless the holder is here, and stays as it is without an operator. */
 static bool
 advise_holder(const struct facts *f, bool is_restoring)
@@ -386,6 +399,9 @@ advise_holder(const struct facts *f, bool is_restoring)
 
     if (rule == RULE_CLIENTS_WAIT && f->out->n_absent > 0) {
         start_absent(f); /* a standby must have the holder's newest commits first */
+    } else if (rule == RULE_CLIENTS_WAIT && !has_standby(f)) {
+        STEP(f, ACTION_REPAIR, NULL, "Add a standby");
+        type(f, ", or run: ", ACTION_SYNC_ON, NULL);
     } else if (is_restoring && rule == RULE_INITDB_FAILS) {
         STEP(f, ACTION_REPAIR, f->holder->address, "Fix the error in the line `Restore fails`");
     } else if (is_restoring) {
@@ -756,7 +772,7 @@ weigh(const struct facts *f)
     } else if (last->action == ACTION_GIVE_UP_SLOTS) {
         risk = "At risk with that setting: the replication slots are discarded, and the programs "
                "that read them must be set up again";
-    } else if (out->problem == PROBLEM_COMMITS_WAIT) {
+    } else if (out->problem == PROBLEM_COMMITS_WAIT || last->action == ACTION_SYNC_ON) {
         risk = "At risk with HA_SYNC=on: until the standbys return, new commits are stored on "
                "fewer servers, or only on the primary";
     } else if (out->problem == PROBLEM_PRIMARY_SICK) {
