@@ -285,6 +285,14 @@ check_quorum(struct sim_node *n)
     }
 }
 
+/* The agent learns of its server's death only with the next facts. */
+static bool
+is_kill_stuck_for_agent(const struct sim_node *n)
+{
+    return n->is_kill_stuck ||
+           (n->core.ending.is_stuck && n->pg.run == PG_RUN_STOPPED && n->is_facts_due);
+}
+
 void
 oracle_on_effect(struct sim_node *n, const struct effect *e)
 {
@@ -309,7 +317,7 @@ oracle_on_effect(struct sim_node *n, const struct effect *e)
     } else if (e->type == EFFECT_PG) {
         check_pg(n, e);
     } else if (e->type == EFFECT_EXIT && e->exit.status != 0 && !n->is_disk_hurt &&
-               !n->is_kill_stuck && !versions_refuse(n)) {
+               !is_kill_stuck_for_agent(n) && !versions_refuse(n)) {
         sim_violation(n->sim, n, "ends itself: %s", e->exit.why);
     }
 }
