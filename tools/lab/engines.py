@@ -411,6 +411,20 @@ class Engines:
             shutil.rmtree(self.dir, ignore_errors=True)
 
 
+def wait_for_managers(managers):
+    """Waits until these follow one leader. The Swarm's own failover takes longer than Hawser's, and
+    a manager that returns can cause another election. Docker refuses commands meanwhile."""
+    def seen_by(node):
+        return node.docker("node", "ls", "--format", "{{.Hostname}} {{.ManagerStatus}}",
+                           check=False, seconds=20).stdout.splitlines()
+
+    def are_connected():
+        return all({f"{other.name} Leader", f"{other.name} Reachable"} & set(lines)
+                   for lines in map(seen_by, managers) for other in managers)
+    wait_for("the Swarm's managers to follow one leader", are_connected, 120, 1,
+             saw=lambda: list(map(seen_by, managers)))
+
+
 class Builder:
     """An engine to build images with. Its layers stay in CACHE for the next run."""
 

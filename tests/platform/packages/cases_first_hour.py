@@ -210,20 +210,6 @@ def look_at_the_problem(reader):
     return outputs
 
 
-def wait_for_managers(managers):
-    """Waits until these follow one leader. The Swarm's own failover takes longer than Hawser's, and
-    a manager that returns can cause another election. Docker refuses commands meanwhile."""
-    def seen_by(node):
-        return node.docker("node", "ls", "--format", "{{.Hostname}} {{.ManagerStatus}}",
-                           check=False, seconds=20).stdout.splitlines()
-
-    def are_connected():
-        return all({f"{other.name} Leader", f"{other.name} Reachable"} & set(lines)
-                   for lines in map(seen_by, managers) for other in managers)
-    labs.wait_for("the Swarm's managers to follow one leader", are_connected, 120, 1,
-                  saw=lambda: list(map(seen_by, managers)))
-
-
 def lose_the_primary(lab, reader, nas, app):
     cases_release.wait_said(reader, f"{reader.program} status", "Ready for a failover")
     written, n_told = {app.write()}, len(nas.messages())
@@ -235,7 +221,7 @@ def lose_the_primary(lab, reader, nas, app):
     labs.wait_for("ntfy to have the message", lambda: any(
         "n1" in text for text in nas.messages()[n_told:]), 180, 1, saw=nas.messages)
     reader.machines = lab.nodes[1:]
-    wait_for_managers(reader.machines)
+    engines.wait_for_managers(reader.machines)
     return seconds
 
 

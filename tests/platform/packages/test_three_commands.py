@@ -112,7 +112,7 @@ class Tutorial:
 
     def switch_on_again(self):
         self.reader.switch_on(self.lab.nodes[0])
-        hour.wait_for_managers(self.lab.nodes)
+        engines.wait_for_managers(self.lab.nodes)
         cases_release.wait_said(self.reader, "hawser status", "Ready for a failover")
 
     def restore_the_database(self, app):

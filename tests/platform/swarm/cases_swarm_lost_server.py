@@ -6,7 +6,7 @@ from cases_swarm_pgbouncer import VARIABLES as PGBOUNCER
 from shared import other, wait_gateways
 import silence
 import stack as stacks
-from stack import GATEWAY_PORT, NAME, labs
+from stack import GATEWAY_PORT, NAME, engines, labs
 from wire_session import Address
 
 
@@ -48,8 +48,9 @@ def deploy(stack, gateway, **variables):
 
 
 def restore_gateways(stack, service):
-    stack.manager().docker("service", "rm", f"{NAME}_{service}", check=False)
     stack.primary.power_on()
+    engines.wait_for_managers(stack.members)
+    stack.manager().docker("service", "rm", f"{NAME}_{service}", check=False)
     stack.deploy()
     wait_gateways(stack, stack.wait_ready())
 
