@@ -213,7 +213,8 @@ add_secrets_of_other_programs(struct deployment *d)
                  secret);
         } else if (!has_secret(d, secret)) {
             TELL("fault HAWSER_SECRETS: %s: its Docker secret does not exist. To create the "
-                 "secret, run: docker secret create NAME FILE",
+                 "secret, put its content into FILE, and use the NAME that you gave here: docker "
+                 "secret create NAME FILE",
                  variable);
         } else if (matches(variable, "_FILE$")) {
             put_text(d->extras, variable, format("/run/secrets/%s", variable));
@@ -245,8 +246,8 @@ add_named_secret(struct deployment *d,
              variable,
              env_get(variable));
     } else if (!has_secret(d, env_get(variable))) {
-        TELL("fault %s: its Docker secret does not exist. To create the secret, run: docker secret "
-             "create NAME FILE",
+        TELL("fault %s: its Docker secret does not exist. To create the secret, put its content "
+             "into FILE, and use the NAME that you gave here: docker secret create NAME FILE",
              variable);
     } else {
         put_text(d->extras, format("%s_FILE", of_agent), format("/run/secrets/%s", file));

@@ -272,7 +272,7 @@ tell_primary(const json_t *status)
     if (!picture_bool(wanted, "is_fresh")) {
         TELL("seen obstacle=its agent does not respond");
     } else if (picture_text(status, "raft.leader")[0] == 0) {
-        TELL("seen obstacle=a majority of the voting members is not reachable");
+        TELL("seen obstacle=too few of the cluster's machines are reachable to form a majority");
     } else if (wanted == holder) {
         if (is_founding(status)) {
             TELL("seen is_founder=1");

@@ -241,7 +241,8 @@ take_locale(struct checker *k, const json_t *row)
         find(k,
              "change",
              "the source uses a locale that is missing here, so the imported data could not be "
-             "used: install the locale %s on every member",
+             "used: install the locale %s on every member. With Docker, add it to LOCALES when you "
+             "build the image (docs/install/images.md)",
              source_text(row, 0));
     } else {
         freelocale(locale);

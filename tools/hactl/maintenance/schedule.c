@@ -66,11 +66,12 @@ schedule_restarts(struct change *ch, const struct selection *members, json_t *co
                       members->at[i].address);
         /* clang-format on */
         if (status != EXIT_YES) {
-            (void)fprintf(
-                ch->context->err,
-                "hactl: the restart of %s could not be scheduled%s\n",
-                members->at[i].name,
-                i == 0 ? "" : ", but the restarts before it were scheduled (see hactl status)");
+            (void)fprintf(ch->context->err,
+                          "hactl: the restart of %s could not be scheduled%s\n",
+                          members->at[i].name,
+                          i == 0 ? ""
+                                 : ". The machines that come before it in the list will restart as "
+                                   "scheduled (see hactl status)");
         }
     }
     (void)snprintf(done,
