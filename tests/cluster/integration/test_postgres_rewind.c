@@ -114,12 +114,22 @@ joins(struct node *node, struct node *primary)
     assert_string_equal(sum, "1");
 }
 
+static bool
+is_torn(struct node *node)
+{
+    return node->facts.data == PG_DATA_TORN;
+}
+
 static void
 a_diverged_primary_is_taken_back(void **state)
 {
     (void)state;
     part(&a, &b);
-    node_run_ok(&a, PG_OP_REWIND, B);
+    node_begin(&a, PG_OP_REWIND, B);
+    node_wait(&a, is_torn, "pg_rewind to begin");
+    assert_int_equal(a.facts.control_timeline, 0); /* these facts remain if the rewind fails */
+    node_wait(&a, node_is_done, "the end of the rewind");
+    assert_int_equal(a.rc, HA_OK);
     assert_int_equal(a.facts.data, PG_DATA_STANDBY);
     assert_true(a.facts.is_fresh_copy && !a.facts.has_old && !a.facts.was_primary);
     assert_false(file_is_there(a.root, "v/data.old"));

@@ -295,7 +295,7 @@ postgres_facts(const struct sim_node *n, struct pg_facts *f)
     f->damage[0] = pg->has_bad_page ? '?' : '\0';
     f->scrub = pg->scrub.facts;
     f->is_shut_down = pg->is_shut_down;
-    f->control_timeline = branch_of(n)->timeline;
+    f->control_timeline = pg->data == PG_DATA_TORN ? 0 : branch_of(n)->timeline;
     f->checkpoint_lsn = f->redo_lsn = pg->checkpoint_lsn;
     f->reset_lsn = pg->reset_lsn;
     f->min_recovery_lsn = pg->data == PG_DATA_STANDBY ? pg->lsn : 0;
