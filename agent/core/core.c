@@ -84,6 +84,9 @@ core_init(struct core *core,
         core->state = *remembered;
         core->state_index = remembered_index;
         durable_note_level(core, state_level(remembered));
+        if (durable->id != 0) { /* a power loss can come between the two writes */
+            durable_note_cluster(core, remembered->cluster_id);
+        }
     }
     core->reign_seen_at = now;
     core->sync.asked_epoch = UINT64_MAX; /* what an earlier life asked for may still come */
