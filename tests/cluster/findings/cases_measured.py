@@ -10,8 +10,13 @@ from harness import Missing, check, scenario
 @scenario
 def connections_that_run_low_are_a_finding(run):
     lab, _ = cluster(run, nodes=1, env={"POSTGRESQL_CONF": "max_connections=30"})
-    clients = [lab.client_popen(labs.PSQL, "-Xh", lab.nodes[0].ip, "-U", "postgres", "-c",
-                                "SELECT pg_sleep(900)") for _ in range(23)]
+    clients = []
+    # One at a time, because a nearly full server ends a login if many others are in progress.
+    while len(clients) < 23:
+        clients.append(lab.client_popen(labs.PSQL, "-Xh", lab.nodes[0].ip, "-U", "postgres", "-c",
+                                        "SELECT pg_sleep(900)"))
+        labs.wait_for("the client's session", lambda: str(len(clients)) == lab.nodes[0].sql(
+            "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'"))
 
     def make_pools_smaller(_):
         lab.nodes[0].sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity "

@@ -208,7 +208,7 @@ def a_changed_rule_of_commits_is_put_back_and_the_guarantee_withdrawn(run):
         labs.wait_for("a commit", lambda: n1.sql("INSERT INTO t VALUES (1) RETURNING i",
                                                  check=False))
         wait_commits(lab, "held")
-    n1.wait_logged("ev=sync_overridden synchronous_commit")
+    n1.wait_logged(" error ev=sync ")
     wait_said(lab, "guarantee", "every commit is stored on")
 
     alter_system(lab, n1, "SET synchronous_commit = 'local'")  # anybody's choice: left, but said
