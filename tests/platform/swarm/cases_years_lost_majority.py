@@ -11,6 +11,23 @@ import sshd
 from stack import labs
 
 
+def repair_swarm(reader, last, note):
+    """Steps 1 and 2. Docker allows 15 s for its tasks and its manager to stop."""
+    def restart_docker():
+        last.shut_down()
+        last.power_on()
+    commands = reader.next_block("")
+    try:
+        reader.shell(commands, last, seconds=900)
+    except labs.LabError as error:
+        if "context deadline exceeded" not in str(error):
+            raise
+        note("step 1 ran into Docker's timeout, and is repeated after a restart")
+        restart_docker()
+        reader.shell(commands, last, seconds=900)
+    restart_docker()
+
+
 @only_full
 def the_last_machine_takes_writes_and_gets_two_new_ones(stack, note, _is_full):
     """A new installation; every command is typed from the manual."""
@@ -34,9 +51,7 @@ def the_last_machine_takes_writes_and_gets_two_new_ones(stack, note, _is_full):
 
     begun = time.monotonic()
     reader.open("On a Swarm", pages.SITES)
-    type_block()
-    last.shut_down()
-    last.power_on()
+    repair_swarm(reader, last, note)
     command = reader.next_block("").strip()
     says(labs.wait_for("the forced failover", forced, 120, 2),
          "only one copy of the data", "will be suspended")
