@@ -125,6 +125,11 @@ void
 pg_report_data(struct postgres *pg, enum pg_data data)
 {
     pg->facts.data = (uint8_t)data;
+    /* Half-rewound data have no timeline. Otherwise, an election that returns to the old timeline
+     * would wait for this member, which can never start on it. */
+    if (data == PG_DATA_TORN) {
+        pg->facts.control_timeline = 0;
+    }
     pg_report_tell(pg);
 }
 

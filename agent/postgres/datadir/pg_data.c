@@ -159,11 +159,6 @@ report_moved(struct pg_job *job, void *data)
 {
     const enum pg_data *left = data;
 
-    /* As in a look at torn data. No look follows a failed rewind, and an election that returns to
-     * the old timeline would take this member for one that can still start on it. */
-    if (*left == PG_DATA_TORN) {
-        job->pg->facts.control_timeline = 0;
-    }
     pg_report_data(job->pg, *left);
     if (*left == PG_DATA_EMPTY) {
         pg_report_has_old(job->pg, true);
