@@ -119,6 +119,8 @@ static void
 put_finding(FILE *to, const json_t *finding, const char *lead, bool has_ended)
 {
     const char *command = text_of(finding, "command");
+    const char *to_do = text_of(finding, "do");
+    const bool introduces_command = to_do[0] != 0 && to_do[strlen(to_do) - 1] == ':';
 
     for (const char *at = lead != NULL ? lead : text_of(finding, "severity"); *at != 0; at++) {
         (void)fputc(toupper((unsigned char)*at), to);
@@ -126,9 +128,9 @@ put_finding(FILE *to, const json_t *finding, const char *lead, bool has_ended)
     put_line(to, ": ", text_of(finding, "text"));
     if (!has_ended) {
         put_line(to, "", text_of(finding, "risk"));
-        put_line(to, "What to do: ", text_of(finding, "do"));
-        if (strstr(text_of(finding, "do"), command) == NULL) {
-            put_line(to, "Run: ", command);
+        put_line(to, "What to do: ", to_do);
+        if (strstr(to_do, command) == NULL) {
+            put_line(to, introduces_command ? "" : "Run: ", command);
         }
         (void)fprintf(to, "Since %.16s UTC; ", text_of(finding, "since"));
         put_plain(to, text_of(finding, "code"));

@@ -356,6 +356,11 @@ a_message_shows_the_command_of_its_installation(void **state)
     assert_non_null(strstr(text, "Read hawser logs first\nRun: hawser reinit n2\n"));
     assert_null(strstr(text, "hactl"));
     free(text);
+
+    (void)json_object_set_new(finding, "do", json_string("To rebuild it, run:"));
+    text = message_text(news, 1800);
+    assert_non_null(strstr(text, "To rebuild it, run:\nhawser reinit n2\n"));
+    free(text);
     json_decref(news);
 }
 
