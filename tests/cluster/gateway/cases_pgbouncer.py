@@ -436,7 +436,7 @@ def pgbouncer_reloads_revives_and_drains(_run, lab):
         b.kill_agent(signal.SIGCONT)
         labs.wait_for("it to be well again", lambda: b.hapool("--health").returncode == 0)
         b.kill_agent(signal.SIGTERM)
-        b.wait_logged("drain: shutting down; waiting up to 60000")
+        b.wait_logged("hapool: drain:")
         check(session.ask(f"COMMIT; {ROW}") == once(b, ROW) == p.ip, "a client was not served")
         session.kill()
         b.stop_agent(30)

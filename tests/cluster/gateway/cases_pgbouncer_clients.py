@@ -81,8 +81,10 @@ def pgbouncer_keeps_sessions_on_their_port_and_no_switchover_waits_for_them(_run
     labs.wait_for("the notification", lambda: '"hello"' in listener.ask("SELECT"))
     forced = old.metric("hawser_holds_forced_total")
     expect(inside.ask(f"BEGIN; {SERVER}"), old.ip)
+    paused = f"hapool: pause: port {SESSION_PORT}:"
+    earlier = b.log_text().count(paused)
     lab.hactl("declare", new.ip, check=True)
-    b.wait_logged(f"pause: port {SESSION_PORT}: client connections are paused\n", seconds=60)
+    labs.wait_for("the pause", lambda: b.log_text().count(paused) > earlier, 60)
     comer = Session(b, SESSION_PORT).send(SERVER)
     labs.wait_for("the new client to wait", lambda: b.count("cl_waiting", SESSION_PORT) == 1)
     expect(listener.ask(SERVER), old.ip)

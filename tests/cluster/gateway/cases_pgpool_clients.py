@@ -678,7 +678,7 @@ def pgpool_lets_its_clients_finish_before_it_stops(_run, lab):
     g = gateway(lab, PGPOOL_DRAIN_MS="60000")
     session = open_session(g)
     g.kill_agent(signal.SIGTERM)
-    g.wait_logged("waiting up to 60000 ms")
+    g.wait_logged("hapool: drain:")
     check(logs_in(g, SUPERUSER), "a client that was still sent here is refused")
     said = session.communicate("COMMIT; SELECT 'done';")[0]
     check(said == "done\n", said)

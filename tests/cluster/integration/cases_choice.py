@@ -28,10 +28,10 @@ def log_times(node, pattern):
 
 def let_go_before(reign, lab, candidates):
     """Every candidate's last word before the appointment was that its receiver is gone."""
+    appointed = rf"ev=reign .*\breign {reign}\b"
     for n in candidates:
-        n.wait_logged(f"(reign {reign}): the primary is")
-    begun = min(log_times(n, rf"\(reign {reign}\): the primary is")[0] for n in lab.nodes
-                if log_times(n, rf"\(reign {reign}\): the primary is"))
+        labs.wait_for(f"{n.name} to log reign {reign}", lambda n=n: log_times(n, appointed))
+    begun = min(time for n in lab.nodes for time in log_times(n, appointed))
     for n in candidates:
         times = [t for t in log_times(n, r"rule=367 ") if t <= begun]
         check(times, f"{n.name} had not let go when reign {reign} was given")

@@ -203,7 +203,7 @@ def a_successor_with_a_closed_port_gives_the_role_back(run):
         if m["address"] == n2.ip))
     n1.stop_agent()
     n1.start()
-    n2.wait_logged("no standby can replicate from it", seconds=60)
+    n2.wait_logged("ev=sick ", seconds=60)
     writers.wait_acks(labs.boottime_ns(), seconds=90)
     mend(lab)
     wait_settled(lab)

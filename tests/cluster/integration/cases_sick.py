@@ -63,7 +63,7 @@ def hangs(run, deed, what):
     deed(old)
     took = took_over(w, at, old)
     check(not p.alive(), "the reign moved while the old postmaster lived")
-    old.wait_logged("sick")
+    old.wait_logged("ev=sick ")
     lab.wait_healthy()
     acks, _ = no_two_primaries_and_none_lost(w, lab)
     run.note(f"{what}: another one serves after {took:.0f} ms with HA_SICK_MS={SICK_MS}; "
@@ -149,7 +149,7 @@ def hung_under_declared_is_an_alarm(run):
     told = (labs.boottime_ns() - at) / 1e6
     text = explain(lab, n1)
     check("UNHEALTHY" in text and "declared" in text, f"hactl explain does not tell: {text}")
-    n1.wait_logged("sick")
+    n1.wait_logged("ev=sick ")
     labs.let_pass(2 * SICK_MS / 1000)
     check("reign=2" not in n1.log_text(), "something moved")
     n1.postmaster().kill(signal.SIGCONT)
@@ -260,7 +260,7 @@ def data_directory_vanishes(run):
     at = labs.boottime_ns()
     os.rename(n1.pgdata, f"{n1.dir}/data/moved")
     took = took_over(w, at, n1)
-    n1.wait_logged("data directory is gone", "PostgreSQL exited")
+    n1.wait_logged("ev=sick ", "rule=384 ", "rule=357 ")
     lab.wait_healthy()
     no_two_primaries_and_none_lost(w, lab)
     run.note(f"another one serves after {took:.0f} ms")

@@ -96,7 +96,7 @@ def a_standby_gives_up_its_copy_and_the_primary_a_slot_that_is_in_use(run):
     lab.hactl("hba", "add", f"hostssl replication {lab.user} all scram-sha-256", check=True)
     n1.sql("SELECT pg_create_physical_replication_slot('stuck', true)")
     os.mkdir(f"{lab.dir}/received")
-    n1.wait_logged("applied the new pg_hba.conf")
+    n1.wait_logged("info ev=own_lines ")
     labs.let_pass(1)  # the reload reaches the postmaster
     consumer = lab.client_popen(
         f"{labs.BIN}/pg_receivewal", "-S", "stuck", "-D", f"{lab.dir}/received",

@@ -139,7 +139,7 @@ def life_among_traps(run, lab, how):
                  not sprung(lab), sprung(lab) or "no trap in the logs")
     lab.hactl("switchover", n2.ip, check=True)
     lab.wait_primary(n2)
-    n2.wait_logged("pg_rewind can use this primary", seconds=60)
+    n2.wait_logged("debug ev=rewind_source ", seconds=60)
     run.repelled(f"eve's functions and event triggers wait for a new primary, {how}",
                  not sprung(lab), sprung(lab) or "no trap in the logs")
     for name in DATABASES:

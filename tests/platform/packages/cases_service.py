@@ -87,7 +87,7 @@ def the_service_may_do_what_the_container_may(run):
     rights = "stat -c '%U %G %a' /run/hawser /run/hawser/fence"
     before = machine.says(rights)
     machine.shell("systemctl reload hawser-agent hawser-pgbouncer")
-    machine.wait_logged("the secrets were read again")
+    machine.wait_logged("info ev=secrets ")
     check(machine.says(rights) == before, f"a reload changed {before} to {machine.says(rights)}")
     units = "hawser-{agent,restart,pgbouncer,pgpool}.service"
     said = machine.says(f"systemd-analyze verify --man=no {units}")  # of Debian's units, too
