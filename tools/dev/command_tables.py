@@ -19,8 +19,8 @@ PAGE_HEAD = f"""\
 # hawser
 
 The `hawser` command installs, updates and manages a cluster on Docker Swarm. Run it on a manager.
-In the release files, it is `deploy/hawser`. [The hawser command](../guide/command.md) explains how
-it is installed, and how `--stack NAME` chooses between several stacks.
+In the release files, it is `deploy/hawser`. To install the command, or to choose between several
+stacks with `--stack NAME`, see [The hawser command](../guide/command.md).
 
 Besides the commands on this page, `hawser` accepts the other [commands of `hactl`](hactl.md), such
 as `hawser doctor` and `hawser switchover`. To list them all, run `hawser help all`.
