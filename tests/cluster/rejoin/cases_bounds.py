@@ -64,8 +64,8 @@ def a_reader_or_a_paused_replay_delays_vacuum_for_a_limited_time(run):
     aftermath.check_cluster(lab)
 
 
-def on_a_disk_that_has_filled(run, more_settings=""):
-    """The primary has 400 MB left, which were far more when its agent started."""
+def on_a_disk_that_has_filled(run, more_settings="", free_mb=400):
+    """The primary has `free_mb` left, which were far more when its agent started."""
     if not disks.are_available():
         raise Skip("there are no loop devices")
     lab = run.cluster(start=False, lease_ms=6000, env={
@@ -74,7 +74,7 @@ def on_a_disk_that_has_filled(run, more_settings=""):
     path = disks.Disk(lab.nodes[0]).path()
     lab.start()
     clusters.wait_settled(lab)
-    clusters.labs.run("fallocate", "-l", str(shutil.disk_usage(path).free - (400 << 20)),
+    clusters.labs.run("fallocate", "-l", str(shutil.disk_usage(path).free - (free_mb << 20)),
                       f"{path}/growth")
     return lab
 
@@ -146,10 +146,14 @@ def an_invalidated_slot_holds_nothing_and_is_not_blamed(run):
 
 @only_full
 def a_connected_standby_holds_back_a_failover_slot_within_its_bound(run):
-    """The status blames the standby, and not the consumer that waits for it."""
+    """The status blames the standby, and not the consumer that waits for it.
+
+    With 1,200 MB free, the warning begins at a lag of 240 MB, a quarter of what is then free.
+    Decoding continues at 315 MB, half of what is then free beyond the statement reserve.
+    """
     if clusters.labs.PG_MAJOR < 17:
         raise Skip("PostgreSQL has failover slots from 17 on")
-    lab = on_a_disk_that_has_filled(run, "|wal_level=logical")
+    lab = on_a_disk_that_has_filled(run, "|wal_level=logical", free_mb=1200)
     n1, _, n3 = lab.nodes
     n1.sql("SELECT pg_create_logical_replication_slot('cdc', 'test_decoding', failover => true)")
     lab.client_popen(f"{clusters.labs.BIN}/pg_recvlogical", "-h", n1.ip, "-U", lab.user, "-d",
@@ -167,14 +171,14 @@ def a_connected_standby_holds_back_a_failover_slot_within_its_bound(run):
     wait_consumed()
     receiver = n3.process("walreceiver")
     receiver.kill(signal.SIGSTOP)
-    write_segments(n1, 7)
+    write_segments(n1, 18)
     wait_for("the status to blame the standby", lambda: (
         f"waiting for the standby {n3.name}" in lab.hactl("status").stdout), 120, every=1,
         saw=lambda: lab.hactl("status").stdout)
-    write_segments(n1, 4)
+    write_segments(n1, 5)
     wait_for("decoding to go on without the standby", lambda: not is_awaited())
     for _ in range(3):
         wait_consumed()
-        write_segments(n1, 2)
+        write_segments(n1, 4)
     wait_announced(lab, n3)
     receiver.kill(signal.SIGCONT)
