@@ -195,7 +195,7 @@ def a_primary_with_a_closed_port_gives_way_and_loses_nothing(run):
 def a_successor_with_a_closed_port_gives_the_role_back(run):
     lab = run.cluster(failover="auto", env={"HA_SYNC": "quorum", "HA_SICK_MS": "3000"})
     n1, n2, n3 = lab.nodes
-    lab.hactl("tags", "set", "n2", "priority=100", check=True)
+    lab.hactl("tags", "set", "n2", "priority=200", check=True)
     writers = run.writers(lab, threads=2)
     shut(n2, "in", POSTGRES)
     wait_for("n2 to be the first choice", lambda: all(
