@@ -13,8 +13,12 @@ def wait_guarantee(lab, text):
 
 @scenario
 def a_subscription_confirms_only_what_a_standby_has(run):
-    """With PostgreSQL's default options. The publisher is another database of the same server."""
-    lab = cluster(run, "quorum", env={"POSTGRESQL_CONF": "wal_level=logical"})
+    """With PostgreSQL's default options. The publisher is another database of the same server.
+
+    Its slot must not become a failover slot, which would send nothing while the standbys are cut.
+    """
+    lab = cluster(run, "quorum", env={"POSTGRESQL_CONF": "wal_level=logical",
+                                      "HA_FAILOVER_SLOTS": "requested"})
     primary = lab.wait_primary()
     primary.sql("CREATE DATABASE shop", "CREATE TABLE t (n int)")
     primary.sql("CREATE TABLE t (n int)", "CREATE PUBLICATION p FOR TABLE t",
