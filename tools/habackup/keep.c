@@ -275,7 +275,8 @@ check_room(struct keeping *k, struct err *err)
                : err_set(
                      err,
                      HA_ENOSPC,
-                     "saving the diverged commits needs %llu MB of free disk space in HA_STATE_DIR",
+                     "saving the diverged commits needs %llu MB of free disk space in the agent's "
+                     "state directory (HA_STATE_DIR)",
                      MB(needed));
 }
 

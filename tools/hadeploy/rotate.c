@@ -113,9 +113,9 @@ step_there(const struct rotation *r)
             return at;
         }
     }
-    DIE("an earlier, unfinished rotation cannot continue. It replaces the secret %s with %s, but "
-        "the databases use %s, which matches none of its steps. To discard the record of that "
-        "rotation, run: docker config rm %s",
+    DIE("an interrupted rotation from the secret %s to %s cannot continue, because the databases' "
+        "secrets were changed in the meantime: they now use %s. Before you start a new rotation, "
+        "discard the record of the old one with: docker config rm %s",
         r->from,
         r->to,
         r->secret->used,

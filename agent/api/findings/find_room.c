@@ -36,12 +36,12 @@ add_short_standby(const struct finder *f, const struct picture_member *m, const 
     const uint64_t lsn = f->picture->leader->status.pg.lsn;
     const uint64_t replayed = m->status.pg.replay_lsn;
     const bool is_behind = lsn >= replayed + LAG_LEAST;
-    char backlog[64] = "";
+    char backlog[96] = "";
 
     if (is_behind) {
         (void)snprintf(backlog,
                        sizeof backlog,
-                       " and has yet to replay %llu MB of WAL",
+                       " and needs some of it for %llu MB of pending changes (WAL)",
                        (unsigned long long)((lsn - replayed) >> 20));
     }
     finding_advise(

@@ -680,8 +680,8 @@ put_admission(struct metrics_page *page, const struct core *core)
         page, "hawser_members_expelled", "Addresses in the list of members that are expelled.", n);
     metrics_counter(page,
                     "hawser_false_claims_total",
-                    "Messages that were rejected because their sender lacked the key and ID of the "
-                    "member that it claimed to be.",
+                    "Messages that were rejected because the sender claimed to be a member, but "
+                    "could not prove that member's identity.",
                     core->impostor.n);
 }
 

@@ -203,7 +203,7 @@ why_not_well(const struct cluster *cl, const struct candidate *to)
         return NULL; /* nobody commits here */
     }
     if (s->declaration.sync != SYNC_OFF && !is_guaranteed(cl)) {
-        return "commits are not reaching the standbys as HA_SYNC requires (see `hactl guarantee`)";
+        return "the standbys might lack commits, although HA_SYNC is set (see `hactl guarantee`)";
     }
     if (sync_needs_standby(s) && n_followers < sync_count_wanted(s)) {
         return "after a failover, too few standbys would be left to confirm commits";
