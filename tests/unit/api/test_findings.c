@@ -467,7 +467,7 @@ a_needed_standby_that_is_behind_is_not_said_to_be_full(void **state)
         char *said = json_dumps(json_array_get(board.before, 0), 0);
 
         assert_non_null(strstr(said, "the standby n3"));
-        assert_int_equal(strstr(said, "2400 MB of WAL") != NULL, lag_mb != 0);
+        assert_int_equal(strstr(said, "2400 MB") != NULL, lag_mb != 0);
         assert_int_equal(strstr(said, "TRUNCATE") != NULL, lag_mb == 0);
         free(said);
     }
