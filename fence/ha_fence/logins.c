@@ -39,7 +39,8 @@
 
 #define AUTHENTICATION_REQUEST 'R'
 #define ADDRESS_CLASSES 1024 /* addresses are told apart by a hash */
-#define SPARE_PLACES 4       /* for logins that have their place, and are not noted yet */
+#define SPARE_PLACES 4       /* for WAL senders that have their place, and are not noted yet */
+#define LEAST_KEPT_FREE 3    /* the same for sessions; it is PostgreSQL's default reserve */
 #define LEAST_WAITING 2      /* so many may wait however full the server is */
 #define ENDED_BY_EACH 2      /* more than one, so that a crowd shrinks */
 #define STANDBY_PLACES 2     /* a rewind needs one for pg_rewind and one for the agent */
@@ -123,10 +124,11 @@ reserved_connections(void)
 #endif
 }
 
+/* A larger number would end logins of a burst that PostgreSQL has room for. */
 int
 fence_places_kept_free(void)
 {
-    return reserved_connections() + SPARE_PLACES;
+    return Max(reserved_connections(), LEAST_KEPT_FREE);
 }
 
 static bool

@@ -34,7 +34,7 @@
 #define WAIT_NS 2500000000 /* at most, for connections that were asked to close */
 #define RESET_NS 250000000 /* a gateway may still be resetting the last client's connection */
 #define RECENT_NS 1000000000
-#define UNCOUNTED_PLACES 2 /* for processes that are exiting, or arriving by the Unix socket */
+#define UNCOUNTED_PLACES 6 /* for processes that are exiting, or arriving by the Unix socket */
 #define FIRST_NAP_US 500
 #define LAST_NAP_US 16000
 #define ARRIVALS_FOR_EACH_PLACE 2 /* the postmaster starts about as many processes at most */

@@ -145,13 +145,24 @@ def switch_over(lab):
 def half_logins(n, count, **more):
     """Each waits until it is asked for its password, or is refused, and gives none."""
     with contextlib.ExitStack() as held:
+        logins = []
         for i in range(count):
             s = held.enter_context(
                 strangers.connect(n, 5432, strangers.SOURCES[i % len(strangers.SOURCES)]))
             s.sendall(strangers.startup_packet(**more))
             with contextlib.suppress(ConnectionError):
                 s.recv(1)
-        yield
+            logins.append(s)
+        yield logins
+
+
+def is_still_waiting(login):
+    """A server that still waits for the password answers a wrong message with an error 08P01."""
+    try:
+        login.sendall(b"Q\0\0\0\5\0")
+        return b"C08P01\0" in strangers.read_all(login)
+    except ConnectionError:
+        return False
 
 
 @scenario
@@ -162,6 +173,11 @@ def strangers_who_begin_logins_leave_room(run):
     n1, n2 = lab.nodes
     strangers.add_sources(lab)
     n1.sql("CREATE ROLE app LOGIN PASSWORD $p$" + labs.PASSWORD + "$p$")
+    # PostgreSQL alone would accept all of these. One connection is left for the agent's probe.
+    room = 39 - int(n1.sql("SELECT sum(setting::int) FROM pg_settings"
+                           " WHERE name LIKE '%reserved_connections'"))
+    with half_logins(n1, room) as logins:
+        check(all(map(is_still_waiting, logins)), "a login was ended although the server had room")
     with contextlib.ExitStack() as crowd:
         for n in n1, n2:
             crowd.enter_context(half_logins(n, 50))
