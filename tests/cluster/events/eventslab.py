@@ -25,8 +25,9 @@ TOKEN = "hUsH-token"  # in the URL
 ORDERED = ("moody", "hanging", "flooding", "pre_promote")
 
 
-class Receiver(http.server.HTTPServer):
-    """The webhook, in the lab's network. `answers` are the next status codes; then it is 204."""
+class Receiver(http.server.ThreadingHTTPServer):
+    """The webhook, in the lab's network. `answers` are the next status codes; then it is 204.
+    It has threads because a machine that is powered off leaves its connection open."""
 
     def __init__(self, lab, tls=None):
         super().__init__((f"{labs.NET}.1", PORT), Handler, bind_and_activate=False)
