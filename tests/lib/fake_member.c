@@ -132,7 +132,8 @@ make_snapshot(void)
     s.cluster_id += is("snapshot-foreign");
     s.era += is("snapshot-era");
     s.generation += is("snapshot-leap") ? 1000000 : 0;
-    s.sync_epoch = is("snapshot-old") ? 0 : s.sync_epoch;
+    /* The synchronous standbys may have changed since the state was copied. */
+    s.sync_epoch = is("snapshot-old") ? 0 : s.sync_epoch + 100;
     s.declaration = is("snapshot-address") ? with_a_line_for_an_address() : s.declaration;
     args->term = args->last_term = fake.number;
     args->last_index = fake.index + 1000;

@@ -88,6 +88,8 @@ def fill_server(run, n):
         return is_full and count
     taken = labs.wait_for("the role to be refused", take_more)
     run.repelled("a role takes the agent's connections", int(taken) <= 32, f"it got {taken} of 40")
+    for client in n.lab.popen:  # none would notice that the machine is powered off
+        client.kill()
 
 
 def say_nothing(run, n):

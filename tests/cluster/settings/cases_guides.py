@@ -30,13 +30,14 @@ def the_commands_of_the_guides_do_what_they_say(run):
     lab = run.cluster(env={"HA_ROLE_SECRETS_DIR": roles})
     labs.write_private(ca := f"{lab.dir}/client-ca.crt", run.hactl("ca"))
     os.chmod(ca, 0o644)
-    _, n2, n3 = lab.nodes
+    n1, n2, n3 = lab.nodes
     labs.wait_for("a ready cluster", lambda: lab.hactl("status").returncode == 0)
     for page, outcome in PAGES.items():
         commands = re.findall(r"^(?:    )?hactl (.*)", read(f"{ROOT}/docs/guide/{page}.md"), re.M)
         check(commands, f"{page}.md has lost its commands")
         if page == "tags":  # with quorum, three members cannot spare one for a cascade
             run.hactl("settings", "unset", "HA_SYNC")
+            run.hactl("declare", n1.ip, "--wait")  # the restart has moved the primary
         for command in commands:
             if not command.startswith(LEFT_OUT):
                 words = shlex.split(command.replace("/run/configs/client-ca.crt", ca), True)

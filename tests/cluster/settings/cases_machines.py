@@ -145,8 +145,11 @@ def a_member_that_lacks_the_locale_of_a_database_is_named_and_chosen_last(run):
     wait_status(run, "the database needs: the locale of database laden")
     check(lacking.metric("hawser_installation_incomplete") == 1, "the metric does not say it")
     check((lacking.http("/replica")[0], whole.http("/replica")[0]) == (503, 200), "its readers")
-    ranks = {m["name"]: m.get("switchover_rank") for m in lacking.status()["members"]}
-    check(ranks[whole.name] == 1, f"the ranks are {ranks}")
+
+    def ranks():
+        return {m["name"]: m.get("switchover_rank") for m in lacking.status()["members"]}
+    # The other standby is ranked last too while it is still replaying the new database.
+    wait_for("the other standby to be first", lambda: ranks()[whole.name] == 1, saw=ranks)
     check(lacking.status()["alerts"] == [], "there is an alert")
     install(lacking)
     wait_for("the standby to get reads", lambda: lacking.http("/replica")[0] == 200, 90)
