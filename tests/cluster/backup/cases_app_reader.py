@@ -20,6 +20,10 @@ SCHEMA = """
     CREATE FUNCTION trap() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN PERFORM 1 / 0; END';
     CREATE EVENT TRIGGER trap ON ddl_command_start WHEN TAG IN ('GRANT') EXECUTE FUNCTION trap();
     ALTER EVENT TRIGGER trap ENABLE ALWAYS"""
+# Otherwise the agent grants it during the load, and a concurrent ALTER DATABASE fails.
+NO_GRANT_IS_DUE = b"""DO $$BEGIN
+    ASSERT has_database_privilege('hawser_pooler', current_database(), 'CONNECT'); END$$;
+"""
 CHANGES = ("DELETE FROM orders", "SELECT nextval('orders_id_seq')", "INSERT INTO open VALUES (1)",
            "CREATE TABLE public.mine ()", "CREATE TEMP TABLE mine ()", "SELECT purge()",
            "SELECT lo_from_bytea(0, 'x')", "ALTER ROLE shop_readonly RESET ALL",
@@ -93,6 +97,8 @@ def a_read_only_login_survives_load_restore_and_undo_and_stays_out_of_dumps(run)
              "REVOKE ALL ON DATABASE shop FROM PUBLIC")
     node.sql(SCHEMA.partition("RESET ROLE")[0], database="shop")
     before, foreign = now(node), pg_dump(node, "shop", "-Fc")
+    load(node, pg_dump(node, "shop").replace(b"CREATE TABLE", NO_GRANT_IS_DUE + b"CREATE TABLE", 1),
+         "")
     load(node, foreign, "")
     url = url_of(node)
     node.sql("INSERT INTO orders DEFAULT VALUES", database="shop")
