@@ -292,7 +292,7 @@ pg_backup_clone(struct pg_job *job, const char *data, const struct pg_source *so
     const char *argv[] = {[COMMON_ARGS] = "--repository", job->pg->config.backup_repository,
                           "--cluster", fetch.state.cluster,
                           "--timeline", pg_job_format(job, "%u", source->timeline),
-                          "--lsn", source->lsn, "--conninfo", pg_source_conninfo(job, NULL),
+                          "--lsn", source->lsn, "--conninfo", pg_source_receiver_conninfo(job),
                           "clone", NULL};
     /* clang-format on */
 

@@ -111,13 +111,19 @@ pg_source_identify(struct pg_job *job, uint64_t own, struct pg_source *out)
     return HA_OK;
 }
 
+struct conninfo {
+    struct pg_text text;
+    bool has_pins;
+};
+
 /* On the loop, which has the certificates. */
 static int
 add_conninfo(struct pg_job *job, void *data)
 {
     const struct postgres *pg = job->pg;
-    struct pg_text *info = data;
-    char pins[PG_PINS_MAX];
+    struct conninfo *conninfo = data;
+    struct pg_text *info = &conninfo->text;
+    char pins[PG_PINS_MAX] = "";
     char options[PG_PINS_MAX + 32];
     char token[MEMBER_TOKEN_MAX];
 
@@ -127,7 +133,9 @@ add_conninfo(struct pg_job *job, void *data)
     pg_text_add_conninfo(info, pg->config.replication_user);
     pg_text_add(info, " passfile=");
     pg_text_add_conninfo(info, pg->paths.clone_passfile);
-    pg_pins_text(false, pg->facts.version, pins);
+    if (conninfo->has_pins) {
+        pg_pins_text(false, pg->facts.version, pins);
+    }
     pg_tls_member_token(pg, job->from, token);
     pg_pins_add_token(token, pins);
     /* Only a warning tells what a base backup leaves out. */
@@ -143,20 +151,32 @@ add_conninfo(struct pg_job *job, void *data)
     return HA_OK;
 }
 
-const char *
-pg_source_conninfo(struct pg_job *job, const char *database)
+static const char *
+make_conninfo(struct pg_job *job, const char *database, bool has_pins)
 {
-    struct pg_text info = {0};
+    struct conninfo info = {.has_pins = has_pins};
 
     (void)pg_job_on_loop(job, add_conninfo, &info);
     if (database != NULL) {
-        pg_text_add(&info, " dbname=");
-        pg_text_add_conninfo(&info, database);
+        pg_text_add(&info.text, " dbname=");
+        pg_text_add_conninfo(&info.text, database);
     }
-    const char *text = pg_job_format(job, "%s", info.data);
+    const char *text = pg_job_format(job, "%s", info.text.data);
 
-    pg_text_free(&info);
+    pg_text_free(&info.text);
     return text;
+}
+
+const char *
+pg_source_conninfo(struct pg_job *job, const char *database)
+{
+    return make_conninfo(job, database, true);
+}
+
+const char *
+pg_source_receiver_conninfo(struct pg_job *job)
+{
+    return make_conninfo(job, NULL, false);
 }
 
 /* FUSE, for one, does not pass syncfs() on to the storage. */

@@ -37,6 +37,10 @@ int pg_source_ask(struct pg_job *job, const char *sql) HA_MUST_CHECK;
 /* A connection string for pg_basebackup and pg_rewind. No password in it: a passfile is named. */
 const char *pg_source_conninfo(struct pg_job *job, const char *database);
 
+/* The same for primary_conninfo, of which PostgreSQL silently uses only the first 1023 bytes. It
+ * leaves out the settings of pg_pins.h, because a WAL receiver runs no SQL. */
+const char *pg_source_receiver_conninfo(struct pg_job *job);
+
 /* Lets pg_basebackup or pg_rewind sync once instead of each file; NULL where they cannot. */
 const char *pg_source_sync_option(const struct pg_job *job);
 
