@@ -15,7 +15,7 @@ from builds import ROOT
 CACHE = os.environ.get("HAWSER_CACHE", "/var/cache/hawser")
 SYSTEM = f"{CACHE}/debian13"
 # Nodes enter mount namespaces, which would undo a chroot. The checkout is at /src, with a folder
-# of its own for what is built there.
+# of its own for what is built there. micromamba gets the certificates that this machine trusts.
 ENTER = """root=$1 checkout=$2
 shift 2
 mount --make-rprivate /
@@ -28,6 +28,11 @@ mount --bind "$checkout" "$root/src"
 mount --bind "$checkout/build-trixie" "$root/src/build"
 mount --bind "$checkout/build/test-logs" "$root/src/build/test-logs"
 cp /etc/resolv.conf /etc/hosts "$root/etc/"
+if micromamba=$(command -v micromamba) && [ -f /etc/ssl/certs/ca-certificates.crt ]; then
+    cp -u "$micromamba" "$root/usr/bin/"
+    cp -u /etc/ssl/certs/ca-certificates.crt "$root/etc/machine-ca.crt"
+    echo "ssl_verify: /etc/machine-ca.crt" >"$root/root/.mambarc"
+fi
 cd "$root"
 pivot_root . old
 cd /src
