@@ -129,7 +129,7 @@ rejoin_judge(const struct state *s, const struct pg_facts *pg, const char *self,
         return REJOIN_FOREIGN;
     }
     if (pg->data == PG_DATA_TORN) {
-        *why = "pg_rewind was interrupted";
+        *why = "pg_rewind was interrupted, which leaves the data directory unusable";
         return REJOIN_CLONE;
     }
     if (pg->control_timeline == 0) {
