@@ -207,9 +207,16 @@ def without_a_reserve_full_standbys_are_rebuilt(site):
     site.sparse_table(500)
     site.begin(900, 150, 150)
     site.expect("ok", "BEGIN", "ALTER TABLE big ALTER i TYPE bigint", "ROLLBACK")
-    site.wait_status("hactl reinit n2", "hactl reinit n3")
-    advice.paste(site.lab, "hactl reinit n2 --wait")
-    advice.follow(site.lab, "standby_full")
+
+    def full_standbys():
+        """If its WAL receiver is the first to lack space, a standby is rebuilt automatically."""
+        return [n for n in site.nodes[1:] if "rule=372" not in n.log_text()]
+    wait_for("the advice to rebuild each full standby", lambda: all(
+        f"hactl reinit {n.name}" in site.lab.hactl("status").stdout for n in full_standbys()), 90)
+    for node in full_standbys()[:-1]:
+        advice.paste(site.lab, f"hactl reinit {node.name} --wait")
+    if full_standbys():
+        advice.follow(site.lab, "standby_full")
     clusters.wait_settled(site.lab)
     site.check_unharmed(wiki_may_get=ANY_ERROR, may_end=site.nodes[1:])
 
