@@ -30,8 +30,9 @@ mount --bind "$checkout/build/test-logs" "$root/src/build/test-logs"
 cp /etc/resolv.conf /etc/hosts "$root/etc/"
 if micromamba=$(command -v micromamba) && [ -f /etc/ssl/certs/ca-certificates.crt ]; then
     cp -u "$micromamba" "$root/usr/bin/"
-    cp -u /etc/ssl/certs/ca-certificates.crt "$root/etc/machine-ca.crt"
-    echo "ssl_verify: /etc/machine-ca.crt" >"$root/root/.mambarc"
+    mkdir -p "$root/etc/conda"
+    cp -u /etc/ssl/certs/ca-certificates.crt "$root/etc/conda/"
+    echo "ssl_verify: /etc/conda/ca-certificates.crt" >"$root/etc/conda/.mambarc"
 fi
 cd "$root"
 pivot_root . old
