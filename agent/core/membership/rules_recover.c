@@ -289,6 +289,19 @@ answer_forced(struct core *core, struct effect_list *fx)
     }
 }
 
+/* Such an entry can also remove this member. The log would then refuse its force for ever. */
+static void
+answer_removed(struct core *core, struct effect_list *fx)
+{
+    finish(core,
+           fx,
+           HA_EREFUSED,
+           REASON_NO_CLUSTER,
+           "this member was removed from the cluster before the others were lost, so it cannot "
+           "continue the cluster. Its data is unchanged; see docs/limits.md#when-a-failover-waits");
+    removed_forget(core);
+}
+
 static void
 propose(struct core *core, struct effect_list *fx)
 {
@@ -335,6 +348,8 @@ rules_recover(struct core *core, struct effect_list *fx)
     if (core->is_raft_started &&
         (!core->is_raft_alone || core->recover.machine.state == RECOVER_DISK)) {
         start_raft(core, fx);
+    } else if (core->raft.is_ready && core_self(core) == NULL) {
+        answer_removed(core, fx);
     } else if (core->raft.is_ready) {
         propose(core, fx);
         move(core, fx, RECOVER_LOG);

@@ -217,6 +217,25 @@ a_force_ends_although_the_log_unlists_the_survivor(void **state)
     assert_int_equal(the(EFFECT_REPLY)->reply.reason, REASON_NOT_ELIGIBLE);
 }
 
+/* The log refuses a survivor that is no member, so the force could never be recorded. */
+static void
+a_force_ends_although_the_log_removes_the_survivor(void **state)
+{
+    (void)state;
+    begin();
+    recover_on_request(&core, &fx, &force);
+    core.durable_saved = core.durable;
+    rules_recover(&core, &fx);
+    core.state.members[N3] = (struct member){0};
+    core.raft.is_ready = true;
+    fx.n = 0;
+    rules_recover(&core, &fx);
+    assert_false(core.durable.is_recovering);
+    assert_int_equal(core.durable.id, 0);
+    assert_false(core.durable.must_copy);
+    assert_int_equal(the(EFFECT_REPLY)->reply.reason, REASON_NO_CLUSTER);
+}
+
 /* The power went between the log's record and the disk's: "recovering" is all that it remembers. */
 static void
 what_the_log_has_is_not_forced_again(void **state)
@@ -521,6 +540,7 @@ main(void)
         cmocka_unit_test(one_that_lost_its_directory_is_dead_although_its_agent_speaks),
         cmocka_unit_test(the_disk_knows_first_then_raft_begins_alone_then_the_log_says_it),
         cmocka_unit_test(a_force_ends_although_the_log_unlists_the_survivor),
+        cmocka_unit_test(a_force_ends_although_the_log_removes_the_survivor),
         cmocka_unit_test(what_the_log_has_is_not_forced_again),
         cmocka_unit_test(the_operators_word_frees_no_promise),
         cmocka_unit_test(whoever_was_left_behind_stops_at_once_and_copies_anew),
