@@ -269,10 +269,10 @@ await_limits(const Port *port)
     const uint64_t start_ns = fence_now_ns();
     bool is_superuser = false;
     const struct limit role = limit_of_role(port->user_name, &is_superuser);
+    const struct limit none = {.allowed = -1};
     /* A standby has no database, and must not wait for a lock on that catalog. */
-    const struct limit database = am_walsender && !am_db_walsender
-                                      ? (struct limit){.allowed = -1}
-                                      : limit_of_database(port->database_name);
+    const struct limit database =
+        am_walsender && !am_db_walsender ? none : limit_of_database(port->database_name);
     const struct limit server = limit_of_server();
 
     own_number = PG_UINT64_MAX;

@@ -69,8 +69,9 @@ void put_text(json_t *object, const char *name, const char *value);
 json_t *below(const json_t *json, const char *path);
 
 #define EACH(item, array)                                                                          \
-    for (json_t **item##_at = elements(array), *(item) = NULL; ((item) = *item##_at) != NULL;      \
-         item##_at++)
+    for (json_t **item##_cursor = elements(array), *(item) = NULL;                                 \
+         ((item) = *item##_cursor) != NULL;                                                        \
+         item##_cursor++)
 json_t **elements(const json_t *array);
 
 /* Its row in variables.def, or NULL. */

@@ -13,9 +13,9 @@ struct list {
 };
 
 #define EACH_IN(item, list)                                                                        \
-    for (const char *const *item##_at = list_items(list), *(item) = NULL;                          \
-         ((item) = *item##_at) != NULL;                                                            \
-         item##_at++)
+    for (const char *const *item##_cursor = list_items(list), *(item) = NULL;                      \
+         ((item) = *item##_cursor) != NULL;                                                        \
+         item##_cursor++)
 
 /* The items between commas or blanks. */
 struct list split(const char *text);

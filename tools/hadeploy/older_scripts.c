@@ -57,10 +57,10 @@ answer_status(const json_t *status)
 static const char *
 read_swarm(struct swarm *swarm, const char *at, const char *end)
 {
-    json_t **parts[] = {&swarm->services, &swarm->nodes, &swarm->tasks};
+    json_t **answers[] = {&swarm->services, &swarm->nodes, &swarm->tasks};
 
-    for (size_t i = 0; i < HA_COUNT_OF(parts); i++) {
-        *parts[i] = at < end ? json_loads(at, 0, NULL) : NULL;
+    for (size_t i = 0; i < HA_COUNT_OF(answers); i++) {
+        *answers[i] = at < end ? json_loads(at, 0, NULL) : NULL;
         at += at < end ? strlen(at) + 1 : 0;
     }
     return at;

@@ -162,7 +162,9 @@ paths_check(struct deployment *d)
     if (words.n == 0) {
         return;
     }
-    d->listening = stack_runs(d) ? (struct list){0} : all_ports;
+    const struct list no_ports = {0};
+
+    d->listening = stack_runs(d) ? no_ports : all_ports;
     json_t *question = QUESTION(
         probe_paths, d->images[0].reference, list_join(words, " "), list_join(d->listening, " "));
 

@@ -35,7 +35,7 @@ static void HA_PRINTF(2, 3) say(char text[TEXT_MAX], const char *fmt, ...)
 static struct name
 name_of(const json_t *row, const char *key)
 {
-    struct name name;
+    struct name name = {0};
 
     (void)text_copy(name.text, sizeof name.text, get_text(row, key));
     for (char *at = name.text; *at != '\0'; at++) {

@@ -84,7 +84,7 @@ statement_set_name(struct script *s, size_t at, const char *name)
     char quoted[2 * STATEMENT_VALUE_MAX + 2] = "\"";
     size_t n = 1;
 
-    for (size_t i = 0; name[i] != '\0' && i < STATEMENT_VALUE_MAX - 1; i++) {
+    for (size_t i = 0; i < STATEMENT_VALUE_MAX - 1 && name[i] != '\0'; i++) {
         quoted[n++] = name[i];
         if (name[i] == '"') {
             quoted[n++] = '"';
