@@ -93,11 +93,12 @@ static const char *
 with_released_unit(const struct config_variable *v, const char *value)
 {
     const enum units_kind kind = v->type == VARIABLE_BYTES ? UNITS_BYTES : UNITS_SECONDS;
+    const uint64_t unit_ms = plain_unit_ms(v);
     char text[UNITS_TEXT_MAX];
     uint64_t amount;
 
-    if (plain_unit_ms(v) != 0) {
-        return counted_in(value, plain_unit_ms(v), "");
+    if (unit_ms != 0) {
+        return counted_in(value, unit_ms, "");
     }
     if (strcmp(v->name, "HA_BACKUP_KEEP") == 0 && strcmp(value, "0") != 0) {
         return counted_in(value, DAY_MS, "d");

@@ -7,6 +7,8 @@
 #include "base/names.h"
 #include "tools/hadeploy/hadeploy.h"
 
+/* This program frees nothing (hadeploy.h). NOLINTBEGIN(clang-analyzer-unix.Malloc) */
+
 static struct list
 with_room_for(size_t n)
 {
@@ -109,3 +111,5 @@ list_join(struct list list, const char *separator)
     }
     return text;
 }
+
+/* NOLINTEND(clang-analyzer-unix.Malloc) */

@@ -8,6 +8,8 @@
 #include "base/memory.h"
 #include "tools/hadeploy/deployment.h"
 
+/* This program frees nothing (hadeploy.h). NOLINTBEGIN(clang-analyzer-unix.Malloc) */
+
 #define GLANCE_SECONDS 10
 /* A machine answers with ANSWERED, plus NO_IPVS, plus the position of a port that is taken. */
 #define NO_IPVS 32
@@ -372,3 +374,5 @@ probes_check_nodes(struct deployment *d)
         check_mounts(d, service, probe_for(d, d->images));
     }
 }
+
+/* NOLINTEND(clang-analyzer-unix.Malloc) */
