@@ -446,6 +446,12 @@ class Node:
         wait_for(f"{self.name} to log {' or '.join(map(repr, texts))}",
                  lambda: any(text in self.log_text() for text in texts), seconds)
 
+    def wait_log_line(self, *parts: str, seconds: float = 15) -> None:
+        """Waits for one line that contains all parts, such as an event name and an address."""
+        wait_for(f"{self.name} to log a line with {' and '.join(map(repr, parts))}",
+                 lambda: any(all(part in line for part in parts)
+                             for line in self.log_text().splitlines()), seconds)
+
 
 class Lab:
     lets_stops_wait = True  # for their turn; else stop_agent() insists

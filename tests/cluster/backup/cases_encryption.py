@@ -82,8 +82,10 @@ def earlier_backups_stay_restorable_after_encryption_and_are_deleted_when_they_e
     n1.power_off()
     shutil.rmtree(n1.pgdata)
     n1.start()
-    n1.wait_logged("copied from the repository")
+    n1.wait_logged("clone: ok", seconds=60)
     clusters.wait_settled(lab)
+    label = pathlib.Path(n1.pgdata, "backup_label.old").read_text(encoding="utf-8")
+    check("LABEL: pgBackRest" in label, f"the data is not from the repository: {label}")
 
     kept = shutil.copytree(run.repository, f"{run.dir}/kept", symlinks=True)
     run.hactl("backup", "--full")

@@ -564,7 +564,8 @@ def a_gateway_restarted_in_the_middle_and_one_that_no_agent_reaches(run, lab):
     also.wait("W", begun, host=new.ip)
     g.wait_right()
     quiet.wait_right()
-    quiet.wait_logged("repair:", f"port {gateways.PORT} now routes connections to {new.ip}")
+    followed = rf"hapool: (repair:|follow: .*\b{re.escape(new.ip)}\b)"
+    labs.wait_for("the gateway to log the change", lambda: re.search(followed, quiet.log_text()))
     quiet.wait_well()
 
     def is_unreached():  # a new Raft leader knows it when its first session has timed out

@@ -164,7 +164,7 @@ def the_read_ports_pgpool_is_replaced_and_writers_notice_nothing(_run, lab):
     g = lab.gateways[0]
     with connect(g, PORT) as writer:
         g.exec("sh", "-c", "kill -9 $(cat /run/hapool/read/pgpool.pid)")
-        g.wait_logged("has exited; starting a new one")
+        g.wait_log_line("hapool: start:", f" {READ_PORT} ")
         labs.wait_for("a read", lambda: visit(g, READ_PORT) in g.readers())
         g.wait_well()
         check(where(writer) == lab.primary().ip, "the writer's session has ended")

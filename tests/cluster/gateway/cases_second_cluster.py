@@ -34,7 +34,7 @@ def gateways_refuse_another_cluster_and_return_to_their_own(run, lab):
     labs.wait_for("the second cluster", lambda: n1.is_writable() and n2.is_streaming(), 120)
     for g in both:
         check(g.sql("SELECT 1", check=False, seconds=3) is None, f"{g.name} serves the other one")
-        g.wait_logged(f"not using {n1.ip}:")
+        g.wait_log_line("hapool: cluster:", n1.ip)
     bouncer = lab.bouncers[0]
     bouncer.power_off()
     said = len(bouncer.log_text())

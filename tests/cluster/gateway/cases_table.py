@@ -178,7 +178,7 @@ def the_certificate_must_name_the_server_that_stands_for_node_0(_run, lab):
     said = visit(g, PORT, application_name="astray")
     g.exec("nft", "delete table ip astray")
     check(said not in [node.ip for node in lab.nodes], f"the session is on {said}")
-    g.wait_logged(f"tls: refused the server {primary.ip}")
+    g.wait_log_line("hapool: tls:", primary.ip)
 
 
 # A command about the primary P or a standby S, whether it succeeds, and what is attached then.

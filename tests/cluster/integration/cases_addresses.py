@@ -129,10 +129,12 @@ def a_swap_with_a_witness_is_interrupted_and_repeated(run):
     said = labs.wait_for("all to wait", lambda: (lambda found: all(
         r["is_waiting"] for r in found.values()) and found)({n: record(n) for n in lab.nodes}))
     first, _, source = sorted(said, key=lambda n: (said[n]["last_term"], said[n]["last_index"]))
+    earlier = first.log_text().count("info ev=move ")
     order(first, source=said[source]["id"], start=said[first]["start"],
           term=max(r["term"] for r in said.values()) + 1,
           members=[{"id": said[n]["id"], "address": n.ip} for n in lab.nodes])
-    first.wait_logged("gets the Raft log from another member")
+    labs.wait_for("the restart, and then the change of addresses",
+                  lambda: first.log_text().count("info ev=move ") >= earlier + 2)
     readdress(lab, {})
     lab.start()
     check(sorted(offered(lab)) == sorted(command) and not lab.writable(), "it went on by itself")

@@ -99,7 +99,7 @@ def an_address_is_taken_over_by_another_cluster(run):
         n3.power_off()
         os.rename(f"{n3.dir}/data", f"{n3.dir}/own")
         lab.cut(n3)
-        n1.wait_logged(f"cannot connect to {n3.ip}")
+        n1.wait_log_line("ev=peer_dial_failed ", n3.ip)
         n3.start(PRIMARY_IP=n3.ip, REPLICAS_IP="", HA_SYNC="off")
         labs.wait_for("the other cluster's primary", n3.is_writable, 60)
         n3.sql("CREATE TABLE theirs (i int)")

@@ -167,7 +167,8 @@ def the_loop_waits_for_no_disk_and_no_name(run):
         node.wait_logged("ev=setting_removed")
         with open(f"{node.pgdata}/postgresql.conf", "a", encoding="utf-8") as f:
             f.write("work_mem = 5MB\n")
-        node.wait_logged("Hawser's settings back to the end")
+        labs.wait_for("the agent to move its include line to the end", lambda: read(
+            f"{node.pgdata}/postgresql.conf").splitlines()[-1].startswith("include"))
         check(node.read_secrets(), "the secrets are refused")
         lab.hactl("status")
     calls = read(path).splitlines()

@@ -5,7 +5,7 @@ import re
 import subprocess
 
 import clusters
-from harness import check, let_pass, scenario, wait_for
+from harness import check, let_pass, read, scenario, wait_for
 
 PAGE = 8192
 ROWS = 5000
@@ -160,8 +160,10 @@ def a_damaged_primary_is_not_copied_and_the_offered_commands_repair_it(run):
     rot(primary, "orders")
     lab.hactl("reinit", other.name, seconds=180)
     wait_damage(primary, 1)
-    other.wait_logged(f"database from {sound.ip}", seconds=120)
+    other.wait_log_line("info ev=clone ", sound.ip, seconds=120)
     check(clusters.wait_settled(lab) is primary, "the primary has moved by itself")
+    label = read(f"{other.pgdata}/backup_label.old")
+    check("BACKUP FROM: standby" in label, f"the damaged primary was copied: {label}")
     check(count(other) == str(ROWS), "the copy lacks rows")
 
     offer = wait_status(lab, r"run `hactl (switchover \w+)`, and then run: hactl (reinit \w+)")

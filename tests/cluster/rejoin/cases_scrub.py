@@ -159,9 +159,10 @@ def writes_migrations_and_lag_are_no_damage_and_wait_for_no_scrub(run):
     primary.sql("DELETE FROM shrunk WHERE i > 100", "VACUUM shrunk")
     check(os.path.getsize(file_of(primary, "shrunk")) == PAGE, "the vacuum has kept the pages")
     hactl(lab, "scrub", "start", primary.name)
-    primary.wait_logged("lags too much", "ev=damage_found", "ev=scrub_passed", seconds=120)
+    retried = "debug ev=scrub "
+    primary.wait_logged(retried, "ev=damage_found", "ev=scrub_passed", seconds=120)
     primary.exec("kill", "-CONT", sender)
-    check("lags too much" in primary.log_text(), "the scrub has not waited for the standby")
+    check(retried in primary.log_text(), "the scrub has not waited for the standby")
 
     rows = f"SELECT i, md5(i::text) FROM generate_series(1, {ROWS}) i"
     faults, is_over = [], threading.Event()

@@ -64,7 +64,7 @@ def attack_as_server(run, g, pems):
         check(heard, "Pgpool did not reach the impostor")
         run.repelled(f"a false server with {what} asks Pgpool for a client's password",
                      not any("hUsH" in line or "eve" in line for line in heard), heard)
-    g.wait_logged("refused the server")
+    g.wait_logged("hapool: tls:")
 
 
 def attack_as_client(run, g):

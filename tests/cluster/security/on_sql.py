@@ -100,7 +100,7 @@ def lay_traps(node, program):
     events = ["ddl_command_start", "ddl_command_end", "sql_drop"]
     events += ["login"] if int(node.sql("SHOW server_version_num")) >= 170000 else []
     node.sql("CREATE ROLE eve LOGIN PASSWORD 'eve'", "CREATE DATABASE eves TEMPLATE template0")
-    node.wait_logged("look up roles in database eves", seconds=60)
+    node.wait_log_line("info ev=pooler_access ", " eves", seconds=60)
     for name in DATABASES:
         node.sql(f"ALTER DATABASE {name} OWNER TO eve", "GRANT CREATE ON SCHEMA public TO PUBLIC",
                  SAFE, "SET ROLE eve", TRAPS.replace("WORDS", ",".join(words)), "RESET ROLE",
@@ -145,7 +145,7 @@ def life_among_traps(run, lab, how):
     for name in DATABASES:
         n2.sql("DROP FUNCTION pg_catalog.hawser_verifier", database=name)
     for name in DATABASES:
-        n2.wait_logged(f"look up roles in database {name}", seconds=60)
+        n2.wait_log_line("info ev=pooler_access ", f" {name}", seconds=60)
     run.repelled(f"eve's event triggers wait for the agent in every database, {how}",
                  not sprung(lab), sprung(lab) or "no trap in the logs")
     left = n2.sql(SAFE, "SELECT DISTINCT evtenabled FROM pg_event_trigger", database="eves")
