@@ -1,7 +1,7 @@
 """The scenarios on real servers that run for every commit. Each is "SUITE NAME".
 
 All other scenarios run in ./test wide, or with --full. A plain function of pytest names its tier
-by a marker.
+by a marker. If IN_CI lists a test with the marker "default", that test runs in ./test ci instead.
 """
 
 # ./test: the rows of the mission (M), and the guarantees (S). M1, the global service, needs a
@@ -131,6 +131,14 @@ IN_CI = {
                                   "sanitized routine_commands_work_on_a_swarm"],
     "restore drill": [
         "backup a_drill_leaves_a_younger_tablespace_and_the_paths_of_settings_alone"],
+    # These need no server, but so much processor time that a plain ./test leaves them to CI.
+    "the slowest unit tests": ["unit test_settings_survive", "unit test_pg_mile"],
+    "the slowest fuzzing corpora": ["fuzz replay_core", "fuzz replay_raft_disk",
+                                    "fuzz replay_peer_identity"],
+    "the slowest checks of deploy/hawser": [
+        "deploy every_honest_mistake_is_reported_with_its_line",
+        "deploy a_stack_of_another_version_is_refused_or_told_about",
+        "deploy each_command_has_help_with_its_options_and_an_example"],
 }
 # Entries about S1 to S5 in each suite's file `breaks`, whose scenario must stay in CI.
 BREAKS_IN_CI = {

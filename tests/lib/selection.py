@@ -14,7 +14,8 @@ TIERS = ("quick", "default", "ci", "wide", "full")
 
 
 def tiers_of(item):
-    return {tier for tier in TIERS if item.get_closest_marker(tier)}
+    marked = {tier for tier in TIERS if item.get_closest_marker(tier)}
+    return marked - {"default"} if key_of(item) in keys_of(features.IN_CI) else marked
 
 
 def keys_of(table):
