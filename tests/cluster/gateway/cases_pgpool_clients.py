@@ -701,10 +701,7 @@ def pgpool_follows_new_secrets_and_certificates_without_a_restart(_run, lab):
             lab.write_secret(name, other.get(name), other=True)
             lab.write_secret(name, used[name])
         for n in lab.nodes:
-            count = n.log_text().count("secrets were read again")
-            n.kill_agent(signal.SIGHUP)
-            labs.wait_for("an agent to read them", lambda n=n, count=count:
-                          n.log_text().count("secrets were read again") > count, 30)
+            check(n.read_secrets(), f"{n.name} refuses the secrets")
         user = pooler_login.derive(used["pooler"])[0]
         labs.wait_for("the gateway to have the role and the CAs", lambda user=user, other=other: (
             user in g.exec("cat", "/run/hapool/pgpass").stdout

@@ -39,7 +39,9 @@ def gateways_refuse_another_cluster_and_return_to_their_own(run, lab):
     bouncer.power_off()
     said = len(bouncer.log_text())
     bouncer.start(HA_CLUSTER_ID=cluster_id)
-    labs.wait_for("its refusal", lambda: f"not using {n1.ip}:" in bouncer.log_text()[said:])
+    labs.wait_for("its refusal", lambda: any(
+        "hapool: cluster:" in line and n1.ip in line
+        for line in bouncer.log_text()[said:].splitlines()))
     check(bouncer.sql("SELECT 1", check=False, seconds=3) is None, "the ID does not bind it")
     for n in n1, n2:
         n.power_off()

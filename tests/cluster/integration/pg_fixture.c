@@ -386,6 +386,15 @@ node_log_has(const struct node *node, const char *text)
     return strstr(node->log, text) != NULL;
 }
 
+bool
+node_has_logged(const struct node *node, enum log_level level, const char *event)
+{
+    char start[64];
+
+    (void)snprintf(start, sizeof start, "%d %s ", (int)level, event);
+    return node_log_has(node, start);
+}
+
 int
 node_login(const struct node *node, const char *user, const char *password, const char *sql)
 {

@@ -12,6 +12,7 @@
 #include <uv.h>
 
 #include "agent/postgres/postgres.h"
+#include "base/log_level.h"
 
 #define FIXTURE_PORT 55432
 #define FIXTURE_PASSWORD "it's a \"$HOME\" pa\\ss: \xc3\xa9\xe2\x82\xac"
@@ -75,6 +76,8 @@ int node_login(const struct node *node, const char *user, const char *password, 
 /* Process id of the postmaster, from postmaster.pid. */
 pid_t node_postmaster(const struct node *node);
 bool node_log_has(const struct node *node, const char *text);
+/* True when the log has a line with this level and event name, whatever its wording. */
+bool node_has_logged(const struct node *node, enum log_level level, const char *event);
 /* True when the process is gone or a zombie. */
 bool process_is_gone(pid_t pid);
 double now_ms(void);

@@ -64,7 +64,7 @@ tear_down(void **state)
 static bool
 has_upkeep(struct node *node)
 {
-    return node_log_has(node, "rewind_source pg_rewind can");
+    return node_has_logged(node, LOG_LEVEL_DEBUG, "rewind_source");
 }
 
 /* The old data of b are whole, and a copy of a may take their place. */

@@ -23,7 +23,7 @@ static struct node b;
 static bool
 has_upkeep(struct node *node)
 {
-    return node_log_has(node, "rewind_source pg_rewind can");
+    return node_has_logged(node, LOG_LEVEL_DEBUG, "rewind_source");
 }
 
 static bool

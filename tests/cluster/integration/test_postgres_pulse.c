@@ -70,7 +70,7 @@ a_server_that_lets_nobody_in_is_seen_all_the_same(void **state)
     assert_int_equal(probes.undone, 0);
     assert_in_range(probes.sessions, 1, 3); /* refused, which is an answer */
     assert_true(a.facts.lsn > lsn);
-    assert_false(node_log_has(&a, "does not complete"));
+    assert_false(node_has_logged(&a, LOG_LEVEL_WARN, "canary"));
 
     node_run_ok(&a, PG_OP_STOP_FAST, NULL);
     node_run_ok(&a, PG_OP_START_STANDBY, "");

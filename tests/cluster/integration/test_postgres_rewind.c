@@ -143,7 +143,7 @@ without_the_rights_its_data_stay_what_they_were(void **state)
     a.log[0] = '\0'; /* what it said of its first time as a primary */
     a.log_len = 0;
     part(&b, &a);
-    for (int i = 0; i < 100 && !node_log_has(&a, "rewind_source pg_rewind can"); i++) {
+    for (int i = 0; i < 100 && !node_has_logged(&a, LOG_LEVEL_DEBUG, "rewind_source"); i++) {
         node_turn(&a, 100);
     }
     node_sql_in(

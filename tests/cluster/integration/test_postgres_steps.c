@@ -405,7 +405,7 @@ has_replayed(struct node *node)
 static bool
 is_a_source(struct node *node)
 {
-    return node_log_has(node, "rewind_source pg_rewind can");
+    return node_has_logged(node, LOG_LEVEL_DEBUG, "rewind_source");
 }
 
 /* b was the primary, and has crashed with a commit that a, its successor, never got. */

@@ -111,7 +111,7 @@ a_crash_in_the_middle_of_a_copy_leaves_the_old_data(void **state)
 {
     (void)state;
     crash_in_clone();
-    assert_false(node_log_has(&b, "1 swap"));
+    assert_false(node_has_logged(&b, LOG_LEVEL_WARN, "swap"));
 }
 
 static bool

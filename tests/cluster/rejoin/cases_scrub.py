@@ -159,10 +159,9 @@ def writes_migrations_and_lag_are_no_damage_and_wait_for_no_scrub(run):
     primary.sql("DELETE FROM shrunk WHERE i > 100", "VACUUM shrunk")
     check(os.path.getsize(file_of(primary, "shrunk")) == PAGE, "the vacuum has kept the pages")
     hactl(lab, "scrub", "start", primary.name)
-    retried = "debug ev=scrub "
-    primary.wait_logged(retried, "ev=damage_found", "ev=scrub_passed", seconds=120)
+    primary.wait_logged("debug ev=scrub ", "ev=damage_found", "ev=scrub_passed", seconds=120)
     primary.exec("kill", "-CONT", sender)
-    check(retried in primary.log_text(), "the scrub has not waited for the standby")
+    primary.wait_log_line("debug ev=scrub ", standby.ip)  # it retries because of the standby
 
     rows = f"SELECT i, md5(i::text) FROM generate_series(1, {ROWS}) i"
     faults, is_over = [], threading.Event()

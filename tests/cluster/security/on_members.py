@@ -153,10 +153,7 @@ def rotate_cluster_secret(lab, nodes):
         lab.write_secret("cluster", used)
         lab.write_secret("cluster", other, other=True)
         for n in nodes:
-            said = len(n.log_text())
-            n.kill_agent(signal.SIGHUP)
-            labs.wait_for("the secrets to be read",
-                          lambda n=n, said=said: "were read again" in n.log_text()[said:])
+            check(n.read_secrets(), f"{n.name} refuses the secrets")
 
 
 @scenario
