@@ -7,6 +7,8 @@ from typing import NamedTuple
 API_VALUES = {"standby leader", "data gone", "disk low", "disk silent", "not streaming",
               "not watched", "creating replica", "initializing new cluster", "commits wait",
               "less than wanted", "as it is", "in archive recovery", "Logs, hooks"}
+# `hawser check` and `hawser deploy` have no exit code or JSON for this, and many tests need it.
+NO_RESTARTS = "no task restarts"
 COMPARISONS = {"strcmp", "strncmp", "strcasecmp", "strncasecmp", "strstr", "strcasestr", "memmem",
                "memcmp", "sscanf", "text_begins"}
 # Whatever these get is for people, in every folder.

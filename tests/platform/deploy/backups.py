@@ -4,6 +4,7 @@ import shutil
 
 import docker_model
 from harness import check
+from wording import NO_RESTARTS
 import rotations
 
 IGNORED = {"drift": [{"code": "rule", "rule": 734, "what": "in any words"}]}
@@ -123,7 +124,7 @@ def a_cluster_is_set_back_beside_its_volumes():
         check(all("-restored-" in name for name in volumes()), volumes())
         check(restore_of(swarm).items() > {"HA_RESTORE_TO": "2026-07-01T14:30:00+02:00",
                                            "HA_RESTORE_CLUSTER": "0123456789abcdef"}.items(), said)
-        check("no task restarts" in swarm.hawser("deploy") and not any(restore_of(swarm).values()),
+        check(NO_RESTARTS in swarm.hawser("deploy") and not any(restore_of(swarm).values()),
               "the next deployment restarts the databases, or restores again")
     return ()
 

@@ -7,6 +7,7 @@ import docker_model
 from harness import ROOT, check
 from image_updates import says
 from rotations import MEMBERS, deployed
+from wording import NO_RESTARTS
 
 ANCHORS = """
 x-a: &a {stop_grace_period: 10s, user: a, cap_add: [KILL], environment: {A: a, B: a}}
@@ -76,7 +77,7 @@ def a_value_in_another_encoding_stays_as_it_was_deployed():
     lines = "PGBACKREST_REPO1_CIPHER_PASS=ma{0}ana€\nPOSTGRES_DB=a{0}o\n"
     with deployed(lines.format("\ufffd")) as swarm:
         swarm.write("env", (MEMBERS + lines.format("\udcf1")).encode(errors="surrogateescape"))
-        yield from says(swarm.hawser("deploy"), "no task restarts", "not UTF-8")
+        yield from says(swarm.hawser("deploy"), NO_RESTARTS, "not UTF-8")
         swarm.write("env", f"{MEMBERS}POSTGRES_DB=ni\xf1o\n".encode("latin-1"))
         swarm.hawser("deploy", "not valid UTF-8")
 

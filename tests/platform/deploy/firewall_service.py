@@ -6,6 +6,7 @@ import pty
 from harness import check
 from local_gateways import INIT, with_nodes
 import rotations
+from wording import NO_RESTARTS
 
 ON = "HAWSER_FIREWALL=on\n"
 
@@ -52,7 +53,7 @@ def the_firewall_starts_first_and_knows_each_port_and_node():
             if ("CAP_NET_ADMIN" in swarm.task(name).get("CapabilityAdd", ())) != \
                     (name == "firewall"):
                 yield f"the capabilities of {name}"
-        check("no task restarts" in swarm.hawser("deploy"), "a repeated deployment")
+        check(NO_RESTARTS in swarm.hawser("deploy"), "a repeated deployment")
 
         before = other_services(swarm)
         swarm.add_node(4, database="false")

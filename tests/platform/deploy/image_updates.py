@@ -10,6 +10,7 @@ import docker_model
 from docker_model import DESCRIPTION, container_spec
 from harness import ROOT, check, read
 from rotations import MEMBERS, deployed
+from wording import NO_RESTARTS
 
 PATCHED = DESCRIPTION.replace("17.6", "17.7")
 EXTENSION = "EXTENSIONS=postgresql-17-cron\n"
@@ -56,7 +57,7 @@ def a_moved_tag_is_rolled_out_and_the_printed_command_goes_back():
                             "at a time: database, witness\n")
             check(runs(swarm) is runs(swarm, "witness") is new, said)
             check(swarm.task()["Image"].startswith(form), swarm.task())
-            yield from says(swarm.hawser("deploy"), "no task restarts")
+            yield from says(swarm.hawser("deploy"), NO_RESTARTS)
             swarm.hawser("deploy", **dict(re.findall(r"(HAWSER_\w+)=(\S+)", said)))
             check(runs(swarm) is old, "the way back leads elsewhere")
 
@@ -68,7 +69,7 @@ def a_node_without_the_new_content_stops_an_update_and_no_emergency():
         swarm.hawser("deploy", "node2 does not have the image")
         swarm.hawser("distribute", "node2 needs the image hawser-database, but the SSH connection")
         swarm.status = swarm.healthy_status() | {"leader": None}
-        yield from says(swarm.hawser("check"), "keeps its current version", "no task restarts")
+        yield from says(swarm.hawser("check"), "keeps its current version", NO_RESTARTS)
 
 
 def a_deployment_of_each_nodes_own_build_is_repeated_before_its_tasks_are_replaced():
@@ -90,10 +91,10 @@ def a_manager_that_has_lost_an_image_or_missed_an_update_changes_none():
         swarm.hawser("deploy")
         for name in "hawser-database", "hawser-pgpool":  # docker image prune -a
             swarm.tag(None, name)
-        yield from says(swarm.hawser("deploy"), "no task restarts")
+        yield from says(swarm.hawser("deploy"), NO_RESTARTS)
         swarm.state["images"].remove(new)
         swarm.tag(old, "hawser-database")
-        yield from says(swarm.hawser("deploy"), "has an outdated copy", "no task restarts")
+        yield from says(swarm.hawser("deploy"), "has an outdated copy", NO_RESTARTS)
 
 
 def a_node_that_could_not_take_a_gateway_is_named():
@@ -112,7 +113,7 @@ def an_update_takes_the_variables_and_their_files_from_the_swarm():
                            "HA_WEBHOOK_URL=https://192.0.2.81/hUsH\n")
         swarm.hawser("deploy")
         before, place = copy.deepcopy(swarm.task()), release_files(swarm, 2)
-        for wanted in "at a time: database, witness, pgpool", "no task restarts":
+        for wanted in "at a time: database, witness, pgpool", NO_RESTARTS:
             done = swarm.run("update", program=swarm.program)
             check(done.returncode == 0 and "hUsH" not in done.stdout + done.stderr, done.stderr)
             yield from says(done.stderr, wanted)

@@ -9,6 +9,7 @@ import subprocess
 import docker_model
 import harness
 from harness import ROOT, check
+from wording import NO_RESTARTS
 
 MEMBERS = "PRIMARY_IP=192.0.2.11\nREPLICAS_IP=192.0.2.12,192.0.2.13\n"
 # Each manager has its own home directory. All of them use the one engine.
@@ -188,7 +189,7 @@ def the_command_follows_an_update_and_a_rollback():
         yield from lacks(swarm.settings().read_text(), "# my comment")
         releases = [swarm.release_of_scripts(number) for number in (1, 2, 3)]
         check(releases == ["0.5.2", "0.5.2", "0.5.1"], releases)
-        yield from lacks(swarm.shell("hawser check", 3), "no task restarts")
+        yield from lacks(swarm.shell("hawser check", 3), NO_RESTARTS)
         check(swarm.release_of_scripts(3) == "0.5.2", "the manager that was down is not repaired")
         swarm.add_container()  # it keeps the new release, as during a rolling update
         swarm.shell(re.search("rollback command: (.*)", said)[1], 2)
@@ -196,7 +197,7 @@ def the_command_follows_an_update_and_a_rollback():
         yield from lacks(swarm.shell("hawser deploy", status=1), "Run this command again")
         swarm.add_container()
         for number in 1, 2:
-            yield from lacks(swarm.shell("hawser deploy", number), "no task restarts")
+            yield from lacks(swarm.shell("hawser deploy", number), NO_RESTARTS)
             check(swarm.release_of_scripts(number) == "0.5.1", f"node{number} has newer scripts")
         swarm.shell(f"cd {new}; hawser update")
         check(swarm.deployed_release() == "0.5.2 r2", "the current directory is not used")
@@ -226,7 +227,7 @@ def a_deleted_copy_comes_back_and_emergencies_need_no_leader():
     with installed("HA_SYNC=on\n") as swarm:
         swarm.add_container(MEMBERS.split())
         yield from lacks(swarm.shell("rm -r hawser-deploy ../release-1; hawser deploy"),
-                         "no task restarts")
+                         NO_RESTARTS)
         yield from lacks(swarm.settings().read_text(), "HA_SYNC=on")
         swarm.silent = "nodes|services"
         swarm.shell("hawser status; hawser logs; rm -r hawser-deploy; hawser status; hawser logs")

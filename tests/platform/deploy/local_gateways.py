@@ -5,6 +5,7 @@ import re
 
 import docker_model
 from harness import check
+from wording import NO_RESTARTS
 import rotations
 
 INIT = "init --backup none --notify none"
@@ -62,7 +63,7 @@ def init_gives_each_database_node_its_own_name():
         swarm.state["nodes"][2]["ID"] = "ddbd" + swarm.state["nodes"][2]["ID"][4:]
         said = swarm.hawser("check")
         check("node2 and node3 the same host name" in said and "Set PGPOOL_LOCAL=4" in said
-              and "no task restarts" in said, said)
+              and NO_RESTARTS in said, said)
     return ()
 
 

@@ -1,6 +1,7 @@
 """Objects of other stacks cannot block deploy/hawser, and its refusals quote Docker's error."""
 from image_updates import says, with_client
 from rotations import deployed
+from wording import NO_RESTARTS
 
 ERROR = "The swarm does not have a leader"  # what the model answers for a silent path
 
@@ -28,7 +29,7 @@ def a_broken_service_matters_only_if_it_belongs_to_the_stack():
         swarm.add("services", {"Name": "shop_odd", "Labels": {"binary": "a\0b"}})
         swarm.add("services", {"Name": "shop_web"})
         break_inspection(swarm, "services", "shop_web")
-        yield from says(swarm.hawser("deploy --wait"), "no task restarts")
+        yield from says(swarm.hawser("deploy --wait"), NO_RESTARTS)
         break_inspection(swarm, "services", "hawser_database")
         yield from says(swarm.hawser("deploy --force", ERROR), "service hawser_database")
 

@@ -3,6 +3,7 @@ import json
 import shlex
 
 from harness import check, only_full
+from wording import NO_RESTARTS
 import cases_first_hour as hour
 import cases_release
 import lab as labs
@@ -65,7 +66,7 @@ def use_the_manager_without_a_database(lab, reader):
 
 def repair_and_lose_the_leader(lab, reader):
     first, second, third = lab.nodes
-    has(at_home(reader, second, "rm -r hawser-deploy; hawser check"), "no task restarts")
+    has(at_home(reader, second, "rm -r hawser-deploy; hawser check"), NO_RESTARTS)
     third.power_off()
     second.power_off()
     labs.wait_for("the Swarm to lose its leader", lambda: first.docker(

@@ -8,6 +8,7 @@ import threading
 import time
 
 from harness import check, only_full, read
+from wording import NO_RESTARTS
 import cases_release
 import engines
 import lab as labs
@@ -110,7 +111,7 @@ def deploy(lab, reader, nas):
         check(text in said, f"no {text!r} in: {said}")
     check(len(nas.messages()) == n_before + 1, f"not one test message: {nas.messages()}")
     again = reader.shell("deploy/hawser deploy --wait")
-    check("no task restarts" in again and "test notification" not in again, again)
+    check(NO_RESTARTS in again and "test notification" not in again, again)
     log = lab.nodes[0].docker("service", "inspect", "--format",
                               "{{json .Spec.TaskTemplate.LogDriver}}", "hawser_pgpool").stdout
     check("max-size" in json.loads(log)["Options"], "the gateway's log has no bound")
@@ -128,7 +129,7 @@ def add_application(lab, reader):
     refused(reader, "deploy/hawser app add 'a\"; DROP ROLE shop; --'", "invalid name")
     during_add = errors_during(app, lambda: reader.shell("deploy/hawser app add Select.2"))
     check(tasks(first, "database") == databases, "a database has restarted")
-    check("no task restarts" in reader.shell("deploy/hawser check"), "a deployment undoes it")
+    check(NO_RESTARTS in reader.shell("deploy/hawser check"), "a deployment undoes it")
     during_switchovers = [errors_during(app, lambda node=node: reader.shell(
         f"{IN_DATABASE}hactl switchover {node.ip}")) for node in (lab.nodes[1], first)]
     check(during_add <= max(during_switchovers),
@@ -169,7 +170,7 @@ def check_logins(lab, reader):
 def update_to_the_same_release(reader, files):
     reader.open("2. Update the cluster", pages.ROUTINE, reader.machines)
     said = reader.shell(reader.next_block("").strip().replace("DIRECTORY", files))
-    check("no task restarts" in said, f"the same release restarts tasks: {said}")
+    check(NO_RESTARTS in said, f"the same release restarts tasks: {said}")
 
 
 def do_routine_work(lab, reader):

@@ -5,6 +5,7 @@ import re
 import time
 
 from harness import check, only_full, read
+from wording import NO_RESTARTS
 import cases_first_hour as hour
 import cases_recipe
 import cases_release
@@ -129,7 +130,7 @@ def miniflux_moves_in_and_out_and_another_application_notices_nothing(run):
         check(not other.errors(since), other.errors(since))
         other.end()
         check(all_tasks(lab) == tasks, "a database or a gateway has restarted")
-        check("no task restarts" in reader.shell("deploy/hawser check"), "a deployment restarts")
+        check(NO_RESTARTS in reader.shell("deploy/hawser check"), "a deployment restarts")
     hour.on_engines(run, follow)
 
 

@@ -5,6 +5,7 @@ import shutil
 import threading
 
 from harness import check, only_full, read
+from wording import NO_RESTARTS
 import cases_first_hour as hour
 import cases_release
 import lab as labs
@@ -90,7 +91,7 @@ def update_and_go_back(lab, reader, app, note):
     check(re.search(r"pgBackRest: 2\.[\d.]+ -> 2\.", said), said)
     check(revisions(lab) == {read(f"{reader.dir}/REVISION")[:8]}, "a task runs the former image")
     check("secret pgpool_users" not in said and "config /run" not in said, "a file has changed")
-    check("no task restarts" in reader.shell("deploy/hawser deploy --wait"), "it is not settled")
+    check(NO_RESTARTS in reader.shell("deploy/hawser deploy --wait"), "it is not settled")
     reader.shell(f"{hour.IN_DATABASE}hactl level hold")
     roll(reader, app, note, re.search("rollback command: (.*)", said)[1])
     check(revisions(lab) == {LAST_RELEASE}, "a task runs the new image")
@@ -118,7 +119,7 @@ def work_without_ssh_and_prune(lab, reader):
     spare.docker("system", "prune", "-af")
     said = reader.shell(f"{there} deploy --wait", spare)
     check(f"{spare.name} does not have the image hawser-pgpool" in said
-          and "no task restarts" in said,
+          and NO_RESTARTS in said,
           said)
     said = reader.shell("deploy/hawser check")
     check("does not have the image hawser-database" not in said, "untagged")

@@ -5,6 +5,7 @@ import re
 import time
 
 from harness import check, only_full
+from wording import NO_RESTARTS
 import cases_first_hour as hour
 import cases_release
 import pages
@@ -67,7 +68,7 @@ def set_all_back(lab, reader, moment):
     shop.wait_whole(reader, 3)
     check(posts(reader) == "7" and hour.RULE in hactl(reader, "settings show"), "rows, or rules")
     check("out of date" in reader.shell("deploy/hawser status"), "the old file is not named")
-    check("no task restarts" in reader.shell("deploy/hawser deploy"), "a deployment restarts")
+    check(NO_RESTARTS in reader.shell("deploy/hawser deploy"), "a deployment restarts")
     return re.search(r"restore, run `(.*)`, set (\S+) and (\S+), and deploy", said).groups()
 
 

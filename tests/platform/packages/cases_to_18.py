@@ -7,6 +7,7 @@ import re
 import threading
 
 from harness import check, only_full
+from wording import NO_RESTARTS
 import cases_first_hour as hour
 import cases_release
 import lab as labs
@@ -100,7 +101,7 @@ def finish_elsewhere(lab, reader, shop, command):
         settings = reader.shell("cat ~/hawser-deploy/hawser.env", node)
         check(f"HAWSER_DATABASE_IMAGE={NEW}" in settings.splitlines(), f"{node.name}: {settings}")
     cases_release.wait_said(reader, "hawser status", "Ready for a failover")
-    check("no task restarts" in reader.shell("hawser check"), "a deployment would change the stack")
+    check(NO_RESTARTS in reader.shell("hawser check"), "a deployment would change the stack")
     return said
 
 

@@ -12,6 +12,7 @@ from harness import check, only_full, read, scenario
 import stack as stacks
 from shared import other, task_ids, wait_gateways
 from stack import labs
+from wording import NO_RESTARTS
 
 CHANGE = {"HA_HOOK_TIMEOUT_MS": 9000}  # it restarts the databases, and nothing else
 DIRECTORY = "/run/backups"  # each node has its own /run
@@ -167,7 +168,7 @@ def a_task_that_fails_takes_its_deployment_back(stack, note, _is_full):
                       "the service keeps the image")
             check(service != "database" or stack.script("deployed").stdout == kept,
                   "the Swarm keeps a file that does not run")
-            check("no task restarts" in stack.deploy().stderr, "the former file differs")
+            check(NO_RESTARTS in stack.deploy().stderr, "the former file differs")
 
 
 @only_full
