@@ -70,7 +70,7 @@ class Bouncer(labs.Node):
 
     def is_holding(self):
         """Writers wait. By hapool's log: the console of PgBouncer 1.18 does not show it."""
-        said = re.findall(rf"hapool: (start: \S+ is the primary|(?:pause|resume): port {PORT})",
+        said = re.findall(rf"hapool: (start: [\d.]+ |(?:pause|resume): port {PORT})",
                           self.log_text())
         return bool(said) and said[-1].startswith("pause")
 

@@ -312,9 +312,10 @@ class Node:
         """SIGHUP, and until the agent has put its files in force (True) or refused them."""
         said = len(self.log_text())
         self.kill_agent(signal.SIGHUP)
-        ends_with = ("the secrets were read again", "the previous secrets stay in effect")
-        return wait_for(f"{self.name} to read its secrets", lambda: [
-            text for text in ends_with if text in self.log_text()[said:]])[0] == ends_with[0]
+        # Before the result, the agent logs a line with the variable of each secret that changed.
+        result = r"(error) ev=secrets |info ev=secrets (?!.*[A-Z]_[A-Z]).*\n"
+        return not wait_for(f"{self.name} to read its secrets",
+                            lambda: re.search(result, self.log_text()[said:]))[1]
 
     def stop_agent(self, seconds=60):
         """SIGTERM, and until it has ended."""

@@ -7,6 +7,7 @@ from asking import change, expect, page, roles, send, wait_metrics, wait_page
 from clusters import labs
 from harness import check, only_full, scenario
 
+SERVER_STARTS = "LOG:  starting PostgreSQL"
 STARTED = "SELECT extract(epoch FROM pg_postmaster_start_time())"
 FAR = "2099-01-01T00:00:00+00:00"
 
@@ -115,13 +116,13 @@ def a_scheduled_restart_happens_once_and_only_if_its_conditions_hold(run):
     wait_metrics(a, pending_restart=1)
     schedule(a, "/restart", "schedule", {"role": "primary"}, 1)
     wait_nothing_scheduled(a)
-    check(a.sql(STARTED) == started and "skipped: restart conditions" in a.log_text()[logged:],
+    check(a.sql(STARTED) == started and "skipped: " in a.log_text()[logged:],
           "a standby was restarted as the primary")
     due = schedule(a, "/restart", "schedule", {"restart_pending": "True"}, 1)
     wait_nothing_scheduled(a, primary)
     wait_metrics(a, pending_restart=0)
     check(float(a.sql(STARTED)) >= due, "it was restarted early, or not at all")
-    check(a.log_text()[logged:].count("is running again") == 1, "not restarted once")
+    check(a.log_text()[logged:].count(SERVER_STARTS) == 1, "not restarted once")
     run.hactl("settings", "unset", "max_files_per_process", "--on", a.name)
     wait_metrics(a, pending_restart=1)
     change(a, "POST", "/restart", None, 200)
@@ -142,7 +143,8 @@ def restarts_of_one_time_take_turns_and_outlast_an_agent(run):
     starts = {n: float(n.sql(STARTED)) for n in lab.nodes}
     check(due <= min(starts.values()) and max(starts, key=starts.get) is primary, str(starts))
     for n in lab.nodes:
-        check(n.log_text()[logged[n]:].count("is running again") == 1, f"{n.name}: not once")
+        restarts = n.log_text()[logged[n]:].count(SERVER_STARTS) - (n is a)  # less its power cut
+        check(restarts == 1, f"{n.name} was restarted {restarts} times")
     history = run.hactl("settings", "history").splitlines()
     moves = [line.strip()[0] for line in history if '"begun"' in line][-6:]
     check(moves == ["+", "-"] * 3, f"two restarts were under way at once: {history[-40:]}")

@@ -112,7 +112,7 @@ def a_copy_gives_way_to_the_live_server(run):
     n1, room = with_room(run, 80)
     typed(n1, "hactl backups open --time latest")
     leave_free(room, (SPARE_MB - 1) << 20)
-    n1.wait_logged("copy was removed")
+    n1.wait_logged("HA_BACKUP_DRILL_DIR")
     wait_for("its room", lambda: not os.listdir(f"{room}/hawser-open"))
 
     add_pages(n1, 100, "postgres")  # the backup knows nothing of these

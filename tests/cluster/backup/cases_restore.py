@@ -1,6 +1,7 @@
 """New clusters and standbys from the repository."""
 import glob
 import os
+import pathlib
 import shutil
 import signal
 
@@ -141,13 +142,12 @@ def a_standby_is_copied_from_the_repository(run):
         n3.start()
         wait_for("n3 to stream", n3.is_streaming, 180)
         check(n3.sql("SELECT sum(n) FROM marks") == "3", "n3 lacks rows")
-        return n3.log_text()
+        return pathlib.Path(n3.pgdata, "backup_label.old").read_text(encoding="utf-8")
 
-    log = copy_n3()
-    check("copied from the repository" in log and "clone copying the database from" not in log,
-          "by the source")
+    check("pgBackRest" in copy_n3(), "the copy did not come from the repository")
     os.rename(f"{run.repository}/backup", f"{run.dir}/aside")
-    check("next attempt uses pg_basebackup" in copy_n3(), "the repository was not tried")
+    check("pgBackRest" not in copy_n3(), "the copy did not come from the primary")
+    check("ev=postgres_failed " in n3.log_text(), "the repository was not tried")
     clusters.wait_settled(lab)
 
 

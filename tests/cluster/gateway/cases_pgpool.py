@@ -94,8 +94,7 @@ def a_gateway_waits_for_the_primary_and_starts_as_the_agents_say(run):
     lab.up()
     g = lab.gateways[0]
     g.start()
-    labs.wait_for("hapool to wait", lambda: "wait: the gateway cannot start yet, because no agent "
-                  "responds" in g.log_text(), 20)
+    g.wait_logged("hapool: wait: ", seconds=20)
     check("waiting for a primary" in g.hapool("--health").stdout, "it does not say that it waits")
     lab.start()
     lab.wait_healthy()
@@ -696,7 +695,7 @@ def a_member_that_joins_becomes_a_node_of_the_running_gateway(run):
     check(pids and labs.children(g.agent.pid) == pids, "Pgpool was restarted")
     t.stop()
     g.stop_agent(20)
-    check("Pgpool-II exited" in g.log_text(), "hapool did not wait for Pgpool")
+    check("hapool: end: Pgpool-II" in g.log_text(), "hapool did not wait for Pgpool")
     labs.wait_for("the read port's Pgpool to end too", lambda: not any(p.alive() for p in pgpool))
     audit(lab, t, refused=len(t.lines("w")))  # a restart of its server cuts a session at any word
 

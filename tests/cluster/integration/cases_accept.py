@@ -60,12 +60,14 @@ def accept_as_told(run, lab):
 def a_short_timeline_is_given_up_by_itself(run):
     """No more is lost than in any asynchronous failover."""
     lab, w = lose_new_primary(run, pass_history_on)
+    logged = {n: len(n.log_text()) for n in (lab.nodes[0], lab.nodes[2])}
     at = labs.boottime_ns()
     w.wait_acks(at)
     run.note(f"outage {labs.outage_ms(w.acks(), at):.0f} ms")
     lab.nodes[1].start()
     lab.wait_healthy()
-    check(not any("did not branch off" in n.log_text() for n in lab.nodes), "a promotion failed")
+    check(not any(event in n.log_text()[at:] for n, at in logged.items()
+                  for event in ("ev=postgres_kill ", "ev=step_down ")), "a promotion failed")
     no_two_primaries_and_none_lost(w, lab, may_lose=True)
 
 

@@ -18,7 +18,7 @@ def wait_status(lab, pattern):
 
 def ignores_what_clients_say(standby):
     """Clients put the server's own sentences into its log: as names, and as messages."""
-    server = standby.postmaster()
+    server, logged = standby.postmaster(), len(standby.log_text())
     for text in ("SSL configuration was not reloaded",
                  "could not connect to the primary server: forged",
                  "requested WAL segment has already been removed"):
@@ -30,7 +30,7 @@ def ignores_what_clients_say(standby):
         check("forged" not in str(standby.status()), "a client's text is in the status")
     let_pass(1)
     check(standby.metric("hawser_certificate_problem") == 0, "a client has raised the alarm")
-    check(server.alive() and "has removed the WAL" not in standby.log_text(),
+    check(server.alive() and not re.search("rule=37[124] ", standby.log_text()[logged:]),
           "a client has started a rebuild")
 
 

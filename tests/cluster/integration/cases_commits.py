@@ -136,7 +136,7 @@ def a_successor_whose_damage_shows_only_in_its_promotion_acknowledges_nothing(ru
     least = n2.exec("od", "-An", "-tu8", "-j176", "-N8", "/run/hawser/fence/lease").stdout
     check(int(least) != 0, "the fence was not told the position")
     check("selected new timeline" in n2.log_text(), "it was not promoted")
-    check("no progress" not in n2.log_text(), "the promotion was only given up")
+    check("rule=328 " not in n2.log_text(), "the promotion was only given up")
     check_rows(lab.wait_healthy(), 101)
 
 

@@ -41,8 +41,8 @@ def switchovers_in_a_row_lose_nothing(run):
     acks, _ = no_two_primaries_and_none_lost(w, lab)
     check(len({a.timeline for a in acks}) == n + 1, "a switchover without a new timeline")
     said = "".join(node.log_text()[at:] for node, at in before.items())
-    check("is not the cluster's current primary" not in said, "a standby was started to be killed")
-    check(said.count("LOG:  starting PostgreSQL") <= n + said.count("switchover canceled"),
+    check("ev=postgres_kill " not in said, "a standby was started to be killed")
+    check(said.count("LOG:  starting PostgreSQL") <= n + said.count("rule=355 "),
           "a server was started in vain")
     run.note(f"{n} switchovers, {len(acks)} acknowledged, outage ms "
              + " ".join(f"{o:.0f}" for o in outages))
@@ -50,7 +50,7 @@ def switchovers_in_a_row_lose_nothing(run):
 
 def handover_is_decided(node, before):
     said = node.log_text()[before:]
-    return "switchover canceled" in said or "stepping down as the primary: handover" in said
+    return "rule=355 " in said or "ev=step_down " in said
 
 
 @scenario
@@ -72,7 +72,7 @@ def a_successor_that_lacks_the_last_record_gets_no_reign(run):
     lab.wait_healthy()
     w.wait_acks(labs.boottime_ns())
     acks, _ = no_two_primaries_and_none_lost(w, lab)
-    check("switchover canceled" in n1.log_text(), "the handover was not called off")
+    check("rule=355 " in n1.log_text(), "the handover was not called off")
     run.note(f"{len(acks)} acknowledged, {len([a for a in acks if a.sent > at])} of them after "
              "the receiver hung")
 

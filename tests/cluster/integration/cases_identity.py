@@ -105,9 +105,9 @@ def an_address_is_taken_over_by_another_cluster(run):
         n3.sql("CREATE TABLE theirs (i int)")
         lab.heal()
         n3.wait_logged(f"{n3.ip} refuses an agent that is no member of its cluster; it claims")
-        n1.wait_logged(f"cannot connect to {n3.ip}: handshake: ")
-        said = lab.hactl("status").stdout
-        check("NOT READY" in said and "n3 does not respond" in said, f"hactl status: {said}")
+        n1.wait_log_line("ev=peer_dial_failed ", n3.ip, "handshake: ")
+        readiness = n1.status()["readiness"]
+        check(not readiness["is_ready"] and n3.name in readiness["text"], f"{readiness}")
         n3.sql("INSERT INTO theirs VALUES (1)")
         check(n1.status()["leader"] == n1.ip, "the stranger is taken for the primary")
         n3.power_off()

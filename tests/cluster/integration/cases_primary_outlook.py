@@ -194,7 +194,7 @@ def a_disk_without_inodes_is_announced_and_then_counts_as_full(run):
     follow(lab, "disk_fills", before=remove_junk, seconds=120)
     leave_free(5)
     labs.wait_for("the server to be sick", lambda: is_said("Unhealthy: n1: its disk is"))
-    check("its disk has no inodes left" in node.log_text(), "the log has another reason")
+    node.wait_log_line("rule=340 ", "inodes")
     labs.wait_for("the state's disk to be low", lambda: is_said("State disk low"))
     follow(lab, "state_disk_low", before=remove_junk)
     wait_gone(lab, "disk_fills")

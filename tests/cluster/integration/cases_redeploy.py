@@ -160,5 +160,5 @@ def a_new_secret_is_a_new_password(run):
                          env={**os.environ, "PGPASSFILE": f"{secrets}/pgpass.old"})
     check(refused.returncode != 0 and "password" in refused.stderr, refused.stderr)
     labs.wait_for("an agent to say that it changed them", lambda: any(
-        "its password to the configured secret" in n.log_text() for n in lab.nodes), 15)
+        "info ev=roles " in n.log_text() for n in lab.nodes), 15)
     check(not any("super' " in n.log_text() for n in lab.nodes), "a password is in a log")

@@ -85,7 +85,7 @@ def sync_on_falls_back_says_so_and_comes_back(run):
     check(sync["count"] == 0, f"asynchronous, but on record: {sync}")
     w.wait_acks(labs.boottime_ns())
     run.note(f"writes stood still for {labs.outage_ms(w.acks(), at):.0f} ms")
-    check("commits are ASYNCHRONOUS" in n1.log_text(), "the log does not say so")
+    n1.wait_log_line(" error ", "ev=sync ")
     said = lab.hactl("guarantee")
     check("ASYNCHRONOUS" in said.stdout and said.returncode == 0, f"hactl: {said.stdout}")
     check("asynchronous" in lab.hactl("status").stdout, "hactl status does not say so")

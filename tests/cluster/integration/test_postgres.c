@@ -263,12 +263,14 @@ clone_copies_with_progress_and_shows_no_secret(void **state)
     uint64_t seen = 0;
     bool is_total_seen = false;
     int looks = 0;
+    char out[16];
 
     (void)state;
     node_sql(&a,
              "CREATE TABLE big AS SELECT g, repeat('x', 500) FROM generate_series(1, 60000) g",
              NULL,
              0);
+    node_sql(&a, "CREATE TABLE before_copy AS SELECT pg_current_wal_lsn() AS lsn", NULL, 0);
     node_open(&b);
     assert_int_equal(b.facts.data, PG_DATA_EMPTY);
     node_begin(&b, PG_OP_CLONE, "127.0.0.11");
@@ -287,7 +289,12 @@ clone_copies_with_progress_and_shows_no_secret(void **state)
         fail_msg("%s\n%s", b.text, b.log);
     }
     assert_true(seen > 1000000 && is_total_seen);
-    assert_true(node_log_has(&b, "a replication slot there keeps the needed WAL"));
+    /* The slot has advanced, so the copy has used it. */
+    node_sql(&a,
+             "SELECT count(*) FROM pg_replication_slots, before_copy WHERE restart_lsn > lsn",
+             out,
+             sizeof out);
+    assert_string_equal(out, "1");
     assert_int_equal(b.facts.data, PG_DATA_STANDBY);
     assert_true(b.facts.sysid == a.facts.sysid);
     assert_int_equal(b.facts.clone_total_bytes, 0);

@@ -257,8 +257,8 @@ nothing_is_removed_on_a_guess(void **state)
     (void)state;
     node_sql_in(&a, "postgres", "REVOKE pg_read_all_stats FROM \"rep\\user\"", NULL, 0);
     (void)node_run(&b, PG_OP_CLONE, A); /* it may fit, or not */
-    assert_true(node_log_has(&b, "no old data is removed"));
-    assert_false(node_log_has(&b, "removing the old data in"));
+    assert_true(node_has_logged(&b, LOG_LEVEL_WARN, "clone"));
+    shell_run("test -e %s/proof-of-the-old -o -e %s.old/data/proof-of-the-old", b.pgdata, b.pgdata);
     node_sql_in(&a, "postgres", "GRANT pg_read_all_stats TO \"rep\\user\"", NULL, 0);
 }
 
@@ -270,7 +270,7 @@ old_data_go_where_there_is_no_other_way(void **state)
     node_wait(&b, has_no_old, "what was replaced to be removed");
     set_disk("150m");
     node_run_ok(&b, PG_OP_CLONE, A);
-    assert_true(node_log_has(&b, "removing the old data in"));
+    shell_run("test ! -e %s.old/data/PG_VERSION", b.pgdata);
     node_run_ok(&b, PG_OP_START_STANDBY, A);
     node_wait(&b, node_is_streaming, "streaming");
 }

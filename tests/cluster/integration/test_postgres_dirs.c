@@ -160,7 +160,7 @@ no_data_make_room_for_a_copy_that_must_fail(void **state)
     is_refused(&b, PG_OP_CLONE, "base/1");
     in_volume(&a, "rm data/base/1 && mv far data/base/1");
     node_run_ok(&b, PG_OP_CLONE, A);
-    assert_true(node_log_has(&b, "removing the old data in"));
+    shell_run("test ! -e %s.old/data/PG_VERSION", b.pgdata);
 }
 
 static void
@@ -238,7 +238,7 @@ static bool
 copies_without_data(struct node *node)
 {
     return node->is_done ||
-           (node->facts.data == PG_DATA_EMPTY && node_log_has(node, "copying the database"));
+           (node->facts.data == PG_DATA_EMPTY && node->facts.clone_total_bytes != 0);
 }
 
 /* Only the disk of the WAL is too small for two, and the first copy is cut short. */

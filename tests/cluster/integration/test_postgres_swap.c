@@ -186,7 +186,7 @@ a_kill_does_not_wait_for_old_data_to_be_removed(void **state)
 static void
 deaths_in_swap(void)
 {
-    static const char *const STEPS[] = {"moving the contents of", "new/data to ", "removing "};
+    static const char *const STEPS[] = {"old/data", "new/data to ", "removing "};
 
     for (size_t i = 0; i < 3; i++) {
         pid_t agent;
@@ -333,7 +333,7 @@ what_lies_in_the_way_and_is_not_ours_is_left_alone(void **state)
     node_close(&a);
     shell_run("mkdir %s.new && touch %s.new/precious", a.pgdata, a.pgdata);
     node_open(&a);
-    assert_true(node_log_has(&a, "something else is already there"));
+    assert_true(node_log_has(&a, "data.new"));
     shell_run("test -e %s.new/precious && rm -r %s.new", a.pgdata, a.pgdata);
 }
 

@@ -104,8 +104,8 @@ def lost_commits_are_counted_shown_and_kept_until_they_are_discarded(run):
 
     log = Since(old)
     hactl(lab, "reinit", old.name, "--wait", "--force")
-    log.wait("no commits that the cluster is missing")
-    check("No member has saved" in hactl(lab, "diverged"), "a discarded case has come back")
+    log.wait("clone: ok")
+    check(not cases(lab), "a discarded case has come back")
 
 
 @scenario
@@ -120,10 +120,10 @@ def without_room_no_data_are_replaced_until_an_operator_decides(run):
         log, begun = Since(old), len(old.log_text())
         old.start()
         case = wait_case(lab, node=old.name, commits=3, is_saved=False)
-        log.wait(f"clone: .*HA_DIVERGED_MAX to be .* diverged discard {case['id']}")
+        log.wait(f"clone: .*HA_DIVERGED_MAX.* diverged discard {case['id']}")
         check("cannot completely save" in hactl(lab, "status", status=None), "the status is silent")
         check(old.metric("hawser_diverged_unsaved") == 1, "the metric does not show it")
-        check(not log.said("ev=clone copying the data|ev=swap moving"), "its data were replaced")
+        check(not log.said("info +ev=clone |ev=swap "), "its data were replaced")
         if way_out == "settings":
             wait_for("two more tries",
                      lambda: len(re.findall("clone: .*HA_DIVERGED_MAX", old.log_text())) > 2, 60)
@@ -134,7 +134,7 @@ def without_room_no_data_are_replaced_until_an_operator_decides(run):
         else:
             hactl(lab, "diverged", "discard", case["id"])
         lab.wait_healthy()
-        log.wait("kind=reinit .*base backup -> done")
+        log.wait("kind=reinit .* -> done")
         check([c["is_saved"] for c in cases(lab)] == [True], f"{cases(lab)}")
 
 
@@ -262,8 +262,8 @@ def commits_of_a_standby_that_ran_as_a_primary_by_hand_are_kept(run):
     standby.start(HA_LIB_DIR=place)
     wait_for("the status to name habackup", lambda: "habackup is not installed" in hactl(
         lab, "status", status=None), 60, every=0.3, saw=lambda: hactl(lab, "status", status=None))
-    check(not log.said("ev=clone copying the data|ev=swap moving"), "its data were replaced")
-    check(not log.said("is about to start"), "a rebuild that cannot begin was put on record")
+    check(not log.said("info +ev=clone |ev=swap "), "its data were replaced")
+    check(not log.said("rule=37[14] "), "a rebuild that cannot succeed was begun")
     standby.stop_agent()
     standby.start(HA_LIB_DIR=None)
     wait_back(lab, standby)

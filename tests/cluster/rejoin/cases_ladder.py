@@ -31,7 +31,7 @@ def each_rung_of_the_ladder(run):
 
     logs = {n: Since(n) for n in lab.databases}
     old, new = new, fail_over(lab, new)
-    logs[new].wait(r"ev=rewind_source pg_rewind can")  # it gives the right, once for each promotion
+    logs[new].wait(r"debug ev=rewind_source ")  # it gives the right, once for each promotion
     right = "pg_read_binary_file(text, bigint, bigint, boolean)"
     new.sql(f"REVOKE EXECUTE ON FUNCTION {right} FROM replicator")
     write_by_hand(old)
@@ -43,7 +43,7 @@ def each_rung_of_the_ladder(run):
 
     logs = {n: Since(n) for n in lab.databases}
     old, new = new, fail_over(lab, new)
-    logs[new].wait(r"ev=rewind_source pg_rewind can")  # the right that was revoked is back
+    logs[new].wait(r"debug ev=rewind_source ")  # the right that was revoked is back
     write_by_hand(old, more=["CHECKPOINT", "SELECT pg_switch_wal()", "CREATE TABLE x (i int)",
                              "CHECKPOINT", "SELECT pg_switch_wal()"])
     segments = sorted(glob.glob(f"{old.pgdata}/pg_wal/0000*[0-9A-F]"))
@@ -68,7 +68,7 @@ def a_rewind_that_is_killed_in_the_middle(run):
     stall_after(old, new, 8)
     log = Since(old)
     old.start()
-    log.wait(r"moving the contents of .* to .*\.old/data", 120)
+    log.wait(r"ev=swap .*\.old/data", 120)
     rewind = labs.wait_for("pg_rewind to start", lambda: process(old, "pg_rewind", ".old/data"))
     labs.wait_for("pg_rewind to stand in the middle", lambda: new.sql(
         "SELECT wait_event FROM pg_stat_activity WHERE application_name = 'hawser_copy'"
@@ -85,7 +85,7 @@ def a_rewind_that_is_killed_in_the_middle(run):
     log = Since(old)
     old.start()
     wait_back(lab, old)
-    log.check_copied(r"pg_rewind was interrupted")
+    log.check_copied("rule=371 .*pg_rewind")
     check(not log.said(r"rewind: ok"), "it was rewound a second time")
     labs.wait_for("what was replaced to be kept as the one before",
                   lambda: os.path.isdir(f"{old.pgdata}.old.1/data")
@@ -147,12 +147,12 @@ def a_source_that_dies_in_the_middle_of_a_copy(run):
           f"progress: {me.get('clone_done_bytes')} at {me.get('clone_bytes_per_second')} B/s")
     new = fail_over(lab, old)
     check(new is lab.nodes[1], "the half-copied member was elected")
-    log.wait(r"clone: .*(pg_basebackup exited|failed)")
+    log.wait("ev=postgres_failed ")
     check(not log.said(r"clone: ok"), "a copy without its end counts")
     half.power_off()
     half.start(HA_CLONE_RATE=None)  # what is half is removed, and copied anew
     wait_back(lab, half)
-    check(log.said(rf"database from {new.ip}"), "it did not copy from the new primary")
+    check(log.said(rf"rule=371 .*\b{new.ip}\b"), "it did not copy from the new primary")
     old.start()
     lab.wait_healthy()
     check_same(lab)
@@ -184,7 +184,7 @@ def tablespaces_are_copied_and_rewound(run):
         log = Since(third)
         third.start(HA_CLONE_FROM="replica")
         wait_back(lab, third)
-        log.check_copied(rf"database from {lab.nodes[1].ip}")
+        log.check_copied(rf"rule=371 .*\b{lab.nodes[1].ip}\b")
         check(third.sql("SELECT sum(i) FROM spaced") == "3", "the tablespace did not come along")
     wait_ready(lab)
     server = [labs.Process(pid) for pid in labs.descendants(old.agent.pid)]

@@ -13,7 +13,7 @@ def copies(text):
     not open yet, lets another member have its turn: between two of them anything may be."""
     found, begun = [], None
     for line in text.splitlines():
-        if " ev=clone copying the database from " in line:
+        if " ev=clone rule=371 " in line:
             begun = line[:24]
         elif begun is not None and " ev=postgres_done clone: " in line:
             found.append((begun, line[:24]))
@@ -42,14 +42,14 @@ def a_fork_on_the_same_timeline_and_two_rebuilds_at_once(run):
     labs.wait_for("both to stream", lambda: n2.is_streaming() and n3.is_streaming(), 300)
     spans = []
     for log in logs:
-        log.check_copied(r"it ran as a primary on a timeline that belongs to another member")
+        log.check_copied("rule=371 ")
         check(not log.said("rewind: "), "pg_rewind sees no fork on one timeline: it must not run")
         spans.append(copies(log.text()))
         check(spans[-1], "its log tells no copy")
     for begun, ended in spans[0]:
         others = [s for s in spans[1] if s[0] < ended and begun < s[1]]
         check(not others, f"both were rebuilt at once: {begun} to {ended}, and {others}")
-    check(any(log.said("rule=376 waiting for another") for log in logs), "none waited")
+    check(any(log.said("rule=376 ") for log in logs), "none waited")
     lab.wait_healthy()
     check_same(lab)
     for n in (n2, n3):
@@ -66,8 +66,8 @@ def promoted_by_hand(run):
     log = Since(n2)
     as_postgres(n2, "/bin/sh", "-c",
                 f"touch {n2.pgdata}/promote && kill -USR1 $(head -1 {n2.pgdata}/postmaster.pid)")
-    log.wait(r"was promoted outside Hawser|the primary's fence")
-    log.wait(r"its timeline is not part of the cluster's history")
+    log.wait("ev=promoted_by_hand ")
+    log.wait("rule=37[14] ")
     wait_back(lab, n2)
     check(log.said("rewind: ok|clone: ok"), "a hand-made timeline streamed on")
     lab.wait_healthy()

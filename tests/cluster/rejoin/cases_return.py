@@ -53,7 +53,7 @@ def a_copy_that_a_person_asks_for(run):
     check(done.returncode == 0, f"hactl reinit: {done.stdout}{done.stderr}")
     log.wait(r"clone: ok", 120)
     wait_back(lab, n3)
-    log.check_copied(r"an administrator requested it")
+    log.check_copied("rule=371 ")
     check(n3.sql("SELECT count(*) FROM kept") == "100", "the copy lacks rows")
     lab.wait_healthy()
     check_same(lab)
@@ -74,7 +74,7 @@ def away_for_longer_than_the_wal(run):
     log = Since(n3)
     n3.start()
     wait_back(lab, n3)
-    log.check_copied(r"the primary has removed the WAL that it needs")
+    log.check_copied("rule=371 .*WAL")
     lab.wait_healthy()
     check_same(lab)
 
@@ -109,7 +109,7 @@ def three_failovers_in_a_row(run):
             dead[i].start()
             wait_back(lab, dead[i])
         lab.wait_healthy()
-        check(all(not log.said("PostgreSQL as the primary|rule=321") for log in logs),
+        check(all(not log.said("rule=321 ") for log in logs),
               "an old primary started as one")
         w.wait_acks(labs.boottime_ns())
     acks, gone = no_two_primaries_and_none_lost(w, lab, may_lose=True)

@@ -138,7 +138,7 @@ def a_scrub_finds_each_kind_of_damage_on_a_standby_and_on_the_primary(run):
                 f.write(sound)
             os.chown(path, os.stat(node.pgdata).st_uid, -1)
             wait_damage(node, 0)
-    check("until the primary's next checkpoint" in standby.log_text(), "no page has waited")
+    standby.wait_log_line("ev=scrub ", "checkpoint")
     passes(lab)
 
 
@@ -237,7 +237,7 @@ def a_healing_removes_no_data_to_make_room(run):
     node.sql("CHECKPOINT")
     node.exec("truncate", "-s0", "/mnt/data/" + node.sql("SELECT pg_relation_filepath('orders')"))
     hactl(lab, "scrub", "start", node.name)
-    node.wait_logged("for a new copy next to the damaged data", seconds=120)
+    node.wait_log_line("ev=postgres_failed ", "hactl reinit", seconds=120)
     wait_status(lab, f"not enough disk space for a second copy.*hactl reinit {node.name}")
     wait_for("the old data to serve", lambda: count(node, "items") == str(ROWS))
     wait_for("the copy", lambda: lab.hactl("reinit", node.name).returncode == 0, 120)

@@ -119,7 +119,7 @@ def old_data_wait_for_the_only_standby_after_a_power_cut(run):
     witness.start()
     wait_for("the verdict on the old data",
              lambda: log.said("ev=wal_lost") or log.said("ev=role_change"))
-    check(log.said("it reported more WAL"), "the old data go on without the standby's commits")
+    check(log.said("rule=841 "), "the old data go on without the standby's commits")
     standby.start()
     wait_all_have(lab, 1000)
     check(not cases(lab), "commits are called diverged")
@@ -154,7 +154,7 @@ def a_reset_between_two_attempts_to_start_is_noticed(run):
     reset_wal(n1, f"{n1.dir}/data/reset")
     log = Since(n1)
     n1.start()
-    log.wait("does not start")
+    log.wait("rule=329 ")
     Since(n1).wait("ev=postgres_failed")
     os.rename(n1.pgdata, f"{n1.dir}/broken")
     os.rename(f"{n1.dir}/data/reset", n1.pgdata)

@@ -2,7 +2,6 @@
 import json
 import os
 import re
-import re
 
 import clusters
 from clusters import labs
@@ -260,10 +259,10 @@ def a_base_backup_is_taken_from_the_standby_that_is_tagged_clonefrom(run):
         logged = len(b.log_text())
         run.hactl("reinit", b.name)
         return labs.wait_for("a copy", lambda: re.search(
-            r"database from (\S+) ", b.log_text()[logged:]), 60)[1]
+            r"ev=rule rule=371 .*?(\d+(\.\d+){3})", b.log_text()[logged:]), 60)[1]
 
     def is_whole():
-        return "rebuilt standby is streaming" in b.log_text().rpartition("copying the database")[2]
+        return re.search("ev=swap .*HA_KEEP_OLD", b.log_text().rpartition("rule=371 ")[2])
     run.hactl("tags", "set", a.name, "clonefrom=true")
     run.hactl("tags", "set", b.name, "nosync=true")
     wait_not_counted(primary, b)

@@ -131,9 +131,10 @@ def failovers_at_both_sites(run):
 def only_hactl_changes_the_role(run):
     """Neither a stale environment nor pg_promote() promotes or demotes a cluster."""
     s, primary, leader = following(run, 1, 1)
+    logged = len(leader.log_text())
     check(leader.sql("SELECT pg_promote(false)") == "t", "pg_promote() is not taken")
     wait_for("the server's end", lambda: takes_no_writes(s.b) or
-             "is a standby of another site" in leader.log_text())
+             "ev=postgres_kill " in leader.log_text()[logged:])
     wait_following(s.b, primary)
 
     leader.stop_agent()
@@ -319,9 +320,10 @@ def backups_gateways_and_a_reader_go_through_a_demotion(run):
     serve_reads()
     for gateway in (pgpool, bouncer):
         gateway.stop_agent()
+        logged = len(gateway.log_text())
         gateway.start(HA_WAIT_MS=600_000)
         wait_for(f"{gateway.name} to start without a primary",
-                 lambda g=gateway: "start: this is a standby cluster" in g.log_text(), 60)
+                 lambda g=gateway, at=logged: "hapool: start: " in g.log_text()[at:], 60)
     serve_reads()
 
     primary = switch(s.b, s.a, demote(s.b, repository))

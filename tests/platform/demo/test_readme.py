@@ -37,7 +37,7 @@ def test_the_commands_to_try_work_in_a_fresh_clone(place):
             done = labs.run("sh", "-c", command, cwd=tree, env=env, check=False)
             said[command] = done.stdout
             assert done.returncode == 0, f"{command}\n{done.stdout}{done.stderr}"
-            assert " is missing, so " not in read(f"{place.dir}/demo/n1/agent.log")
+            assert "warn ev=config " not in read(f"{place.dir}/demo/n1/agent.log")
         assert not os.path.exists(env["HAWSER_DEMO"])
     finally:
         labs.run("./demo", "down", cwd=tree, env=env, check=False)
