@@ -312,10 +312,12 @@ class Node:
         """SIGHUP, and until the agent has put its files in force (True) or refused them."""
         said = len(self.log_text())
         self.kill_agent(signal.SIGHUP)
-        # Before the result, the agent logs a line with the variable of each secret that changed.
-        result = r"(error) ev=secrets |info ev=secrets (?!.*[A-Z]_[A-Z]).*\n"
-        return not wait_for(f"{self.name} to read its secrets",
-                            lambda: re.search(result, self.log_text()[said:]))[1]
+        refused = "error ev=secrets "
+        # A line that names a variable, such as HA_CLUSTER_SECRET, reports one new secret.
+        accepted = r"info ev=secrets (?!.*[A-Z]_[A-Z]).*\n"
+        result = wait_for(f"{self.name} to read its secrets",
+                          lambda: re.search(f"{refused}|{accepted}", self.log_text()[said:]))
+        return result[0] != refused
 
     def stop_agent(self, seconds=60):
         """SIGTERM, and until it has ended."""

@@ -143,8 +143,9 @@ def restarts_of_one_time_take_turns_and_outlast_an_agent(run):
     starts = {n: float(n.sql(STARTED)) for n in lab.nodes}
     check(due <= min(starts.values()) and max(starts, key=starts.get) is primary, str(starts))
     for n in lab.nodes:
-        restarts = n.log_text()[logged[n]:].count(SERVER_STARTS) - (n is a)  # less its power cut
-        check(restarts == 1, f"{n.name} was restarted {restarts} times")
+        expected = 2 if n is a else 1  # `a` also started after its power cut
+        count = n.log_text()[logged[n]:].count(SERVER_STARTS)
+        check(count == expected, f"{n.name} started {count} times instead of {expected}")
     history = run.hactl("settings", "history").splitlines()
     moves = [line.strip()[0] for line in history if '"begun"' in line][-6:]
     check(moves == ["+", "-"] * 3, f"two restarts were under way at once: {history[-40:]}")

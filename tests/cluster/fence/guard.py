@@ -265,7 +265,7 @@ def a_cgroup_of_its_own_is_killed_at_once(bench):
     stub.revoke()
     guardian.process.wait(60 * stretch())
     assert not os.path.exists(group)
-    assert "cannot write" not in server.read_log()
+    assert "/cgroup." not in server.read_log()  # only an error names a file of the cgroup
 
 
 TESTS = [it_hands_signals_on_and_ends_as_the_postmaster,

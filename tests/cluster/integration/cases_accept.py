@@ -66,7 +66,7 @@ def a_short_timeline_is_given_up_by_itself(run):
     run.note(f"outage {labs.outage_ms(w.acks(), at):.0f} ms")
     lab.nodes[1].start()
     lab.wait_healthy()
-    check(not any(event in n.log_text()[at:] for n, at in logged.items()
+    check(not any(event in n.log_text()[start:] for n, start in logged.items()
                   for event in ("ev=postgres_kill ", "ev=step_down ")), "a promotion failed")
     no_two_primaries_and_none_lost(w, lab, may_lose=True)
 

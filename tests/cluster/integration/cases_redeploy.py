@@ -148,6 +148,7 @@ def a_new_secret_is_a_new_password(run):
     write("replication_pass", "str\u00e9am no. 2")
     write("pgpass", "*:*:*:*:n\u00e9w 'super' \"pass\"")
     os.chmod(old, 0o600)
+    logged = {n: len(n.log_text()) for n in lab.nodes}
     for node in [n for n in lab.nodes if n is not primary] + [primary]:
         node.stop_agent()
         node.start()
@@ -160,5 +161,5 @@ def a_new_secret_is_a_new_password(run):
                          env={**os.environ, "PGPASSFILE": f"{secrets}/pgpass.old"})
     check(refused.returncode != 0 and "password" in refused.stderr, refused.stderr)
     labs.wait_for("an agent to say that it changed them", lambda: any(
-        "info ev=roles " in n.log_text() for n in lab.nodes), 15)
+        "info ev=roles " in n.log_text()[at:] for n, at in logged.items()), 15)
     check(not any("super' " in n.log_text() for n in lab.nodes), "a password is in a log")

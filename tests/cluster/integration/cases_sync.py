@@ -237,6 +237,7 @@ def foreign_standby_names_cost_no_promised_write(run):
     labs.wait_for("the stranger to stream", lambda: n1.sql(
         "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") == "3")
     n1.kill_agent(signal.SIGSTOP)
+    logged = len(n1.log_text())
     for absent, names in (n3, "ANY 1 (*)"), (n2, "pg_receivewal"):
         absent.process("walreceiver").kill(signal.SIGSTOP)
         with open(f"{n1.pgdata}/postgresql.auto.conf", "a", encoding="utf-8") as f:
@@ -246,8 +247,9 @@ def foreign_standby_names_cost_no_promised_write(run):
                       lambda names=names: n1.sql("SHOW synchronous_standby_names") == names)
         check(n1.sql("INSERT INTO t VALUES (1) RETURNING i", check=False) is None,
               f"with '{names}' a commit was acknowledged that {absent.name} does not have")
+    check(n1.sql("SELECT 1") == "1", "the lease has expired, so the refusals prove nothing")
     n1.kill_agent(signal.SIGCONT)
-    n1.wait_logged("the required synchronous standbys have not confirmed")
+    labs.wait_for("the fence to log its refusal", lambda: "ha_fence: " in n1.log_text()[logged:])
     for n in n2, n3:
         n.process("walreceiver").kill(signal.SIGCONT)
     labs.wait_for("a commit", lambda: n1.sql("INSERT INTO t VALUES (2) RETURNING i", check=False),

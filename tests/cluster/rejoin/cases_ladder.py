@@ -214,7 +214,7 @@ def the_primary_dies_before_rewound_data_are_consistent(run):
     new.sql(BIG, seconds=60)
     stall_after(old, new, 8)
     log = Since(old)
-    old.start()
+    old.start(HA_START_TIMEOUT_MS=600_000)  # so that no timeout ends the start
     rewind = labs.wait_for("pg_rewind to start", lambda: process(old, "pg_rewind", ".old/data"))
     labs.wait_for("pg_rewind to have listed the files", lambda: new.sql(
         "SELECT wait_event FROM pg_stat_activity WHERE application_name = 'hawser_copy'"
@@ -224,6 +224,7 @@ def the_primary_dies_before_rewound_data_are_consistent(run):
     unstall(old)
     labs.wait_for("pg_rewind to end", lambda: not rewind.alive())
     new.power_off()
+    log = Since(old)
     old.kill_agent(labs.signal.SIGCONT)
-    log.wait(r"it is waiting for WAL from a member that is no longer the primary")
+    log.wait("ev=postgres_kill ")
     lab.wait_healthy()

@@ -80,7 +80,7 @@ def arrives_whole(node, tag, n):
 
 def stays_primary(node, reign):
     check(node.status()["reign"]["reign"] == reign and node.is_writable(), "the primary moved")
-    check("lease expired" not in node.log_text(), "the lease expired")
+    check(not re.search("kind=fence |ev=postgres_kill ", node.log_text()), "the primary was fenced")
 
 
 @scenario

@@ -84,7 +84,8 @@ def check_secrets_are_roots(stack, node):
                                       check_status=False)
             check(done.returncode != 0 and not done.stdout and "denied" in done.stderr,
                   f"{service}: the user postgres reads {path}: {done.stderr}")
-    check("other users can read" not in stack.logs("database"), "an agent warns of its secrets")
+    check(not re.search("warn ev=(config|secrets) .*/run/secrets/", stack.logs("database")),
+          "an agent warns of its secrets")
 
 
 def memory(node):
