@@ -122,9 +122,9 @@ struct pulse_fenced {
 enum pulse_reads_state {
     PULSE_READS_ANY = 0,
     PULSE_READS_FRESH,
-    PULSE_READS_UNCHECKED, /* there is no primary: an answer with a warning */
-    PULSE_READS_REFUSED,   /* one has waited in vain, and the standby has not caught up since */
-    PULSE_READS_UNABLE,    /* sessions cannot be made to wait, so all fresh reads fail */
+    PULSE_READS_NO_PRIMARY, /* an error, because there is no primary to ask */
+    PULSE_READS_REFUSED,    /* one has waited in vain, and the standby has not caught up since */
+    PULSE_READS_UNABLE,     /* sessions cannot be made to wait, so all fresh reads fail */
 };
 
 /* Fresh reads since the server was started. */
@@ -133,7 +133,7 @@ struct pulse_reads {
     uint64_t n_waits;
     uint64_t waited_us;
     uint64_t n_refused;
-    uint64_t n_unchecked;
+    uint64_t unused; /* so that the later fields keep their places */
 };
 
 /* What the reserve means for a primary's statements (base/reserve.h). */

@@ -54,7 +54,6 @@ struct api_server {
     uint64_t n_read_waits; /* fresh reads, since the newest server was started */
     uint64_t read_waits_us;
     uint64_t n_reads_refused;
-    uint64_t n_reads_unchecked;
 };
 
 /* HA_HOOKS and HA_WEBHOOK_URL on this member. */

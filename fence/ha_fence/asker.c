@@ -340,7 +340,7 @@ probe(void)
     static struct fence_answer last = {0};
     static uint64_t last_ns = 0;
 
-    if (!fence_has_primary || fence_asker_has_replayed(&last)) {
+    if (fence_asker_has_replayed(&last)) {
         __atomic_store_n(&shared->is_behind, 0, __ATOMIC_SEQ_CST);
         last.ticket = 0;
     } else if (fence_now_ns() - last_ns >= KEEPS_UP_MS * NS_PER_MS) {

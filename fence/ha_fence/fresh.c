@@ -63,7 +63,6 @@ enum verdict {
 
 static int standby_reads = READS_ANY;
 static enum verdict verdict = VERDICT_NOT_ASKED;
-static bool is_warned = false; /* of this verdict */
 static bool is_watching = false;
 static bool can_watch = false;   /* as the postmaster found */
 static uint64_t fresh_up_to = 0; /* these bytes of the client had come before a successful wait */
@@ -126,29 +125,22 @@ why_not_fresh(void)
 
 /* The code of a conflict with recovery, which clients of a standby must repeat in any case. */
 FENCE_RARE static void
-refuse_or_warn(void)
+refuse_read(void)
 {
     if (verdict_now() == VERDICT_CANCELLED) {
         ereport(
             ERROR,
             (errcode(ERRCODE_QUERY_CANCELED), errmsg("canceling statement due to user request")));
     }
-    if (verdict_now() != VERDICT_NO_PRIMARY && verdict_now() != VERDICT_NOT_IN_FORCE) {
-        count(&fence_shared->reads.n_refused, 1);
-        ereport(ERROR,
-                (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-                 errmsg("this read could be stale: %s", why_not_fresh()),
-                 verdict_now() == VERDICT_NO_ANSWER && fence_asker_fault()[0] != '\0'
-                     ? errdetail("The last request to the primary failed: %s", fence_asker_fault())
-                     : 0,
-                 errhint("Try again, or use another server. To allow reads that might be out of "
-                         "date, run SET " SETTING " = 'any'.")));
-    }
-    if (!is_warned) {
-        is_warned = true;
-        count(&fence_shared->reads.n_unchecked, 1);
-        ereport(WARNING, (errmsg("this read may be stale: %s", why_not_fresh())));
-    }
+    count(&fence_shared->reads.n_refused, 1);
+    ereport(ERROR,
+            (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+             errmsg("this read could be stale: %s", why_not_fresh()),
+             verdict_now() == VERDICT_NO_ANSWER && fence_asker_fault()[0] != '\0'
+                 ? errdetail("The last request to the primary failed: %s", fence_asker_fault())
+                 : 0,
+             errhint("Try again, or use another server. To allow reads that might be out of "
+                     "date, run SET " SETTING " = 'any'.")));
 }
 
 /* Whoever looks into a standby that is behind needs pg_stat_activity and its like, which join the
@@ -197,7 +189,7 @@ fresh_executor_start(QueryDesc *query, int eflags)
 {
     end_if_renamed();
     if (is_in_doubt() && shows_data(query->plannedstmt)) {
-        refuse_or_warn();
+        refuse_read();
     }
     (prev_executor_start != NULL ? prev_executor_start : standard_ExecutorStart)(query, eflags);
 }
@@ -219,7 +211,7 @@ fresh_process_utility(PlannedStmt *stmt,
 
     end_if_renamed();
     if (is_in_doubt() && (IsA(stmt->utilityStmt, CopyStmt) || IsA(stmt->utilityStmt, CallStmt))) {
-        refuse_or_warn();
+        refuse_read();
     }
 #if PG_VERSION_NUM >= 140000
     next(stmt, text, is_read_only_tree, context, params, env, dest, completion);
@@ -247,7 +239,7 @@ static void
 fresh_object_access(ObjectAccessType access, Oid catalog, Oid object, int part, void *arg)
 {
     if (access == OAT_FUNCTION_EXECUTE && is_in_doubt() && function_shows_data(object)) {
-        refuse_or_warn();
+        refuse_read();
     }
     if (prev_object_access != NULL) {
         prev_object_access(access, catalog, object, part, arg);
@@ -287,9 +279,6 @@ judge_wait(struct wait *w)
     if (fence_reads_wait_ms == 0) {
         return VERDICT_NOT_IN_FORCE;
     }
-    if (!fence_has_primary) {
-        return VERDICT_NO_PRIMARY;
-    }
     if (QueryCancelPending) {
         return VERDICT_CANCELLED;
     }
@@ -302,7 +291,10 @@ judge_wait(struct wait *w)
     if (w->us >= limit_us) {
         fence_asker_set_behind();
     }
-    return w->answer.ticket == 0 ? VERDICT_NO_ANSWER : VERDICT_BEHIND;
+    if (w->answer.ticket != 0) {
+        return VERDICT_BEHIND;
+    }
+    return fence_has_primary ? VERDICT_NO_ANSWER : VERDICT_NO_PRIMARY;
 }
 
 /* The first answer stays the goal, or a busy primary would never be reached. But the WAL of a
@@ -427,7 +419,6 @@ on_arrival(const char *bytes, size_t len)
         kept.is_set && IsTransactionBlock() && (messages & MESSAGES_CONTROL) == 0;
     const bool may_read = (messages & MESSAGES_READ) != 0;
 
-    is_warned &= !may_read;
     if (standby_reads == READS_FRESH && may_read && !stays_in_snapshot) {
         verdict = wait_once(len);
     } else if (may_read || kept.is_set || !IsTransactionOrTransactionBlock()) {
@@ -468,7 +459,7 @@ fence_fresh_look(void)
 
     reads.state = standby_reads != READS_FRESH || fence_reads_wait_ms == 0 ? PULSE_READS_ANY
                   : is_unable && RecoveryInProgress()                      ? PULSE_READS_UNABLE
-                  : !fence_has_primary                                     ? PULSE_READS_UNCHECKED
+                  : !fence_has_primary                                     ? PULSE_READS_NO_PRIMARY
                   : fence_asker_is_behind() && RecoveryInProgress()        ? PULSE_READS_REFUSED
                                                                            : PULSE_READS_FRESH;
     return reads;

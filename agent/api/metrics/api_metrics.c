@@ -212,10 +212,6 @@ put_reads(struct metrics_page *page, const struct api_view *view)
                     "hawser_fresh_read_refusals_total",
                     "Reads that failed because they could have been stale.",
                     view->server.n_reads_refused);
-    metrics_counter(page,
-                    "hawser_fresh_read_warnings_total",
-                    "Reads that were answered with a warning that they may be stale.",
-                    view->server.n_reads_unchecked);
 }
 
 static void

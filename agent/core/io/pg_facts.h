@@ -48,10 +48,10 @@ enum pg_replay {
 enum pg_reads {
     PG_READS_ANY = 0,
     PG_READS_FRESH,
-    PG_READS_UNCHECKED, /* there is no primary: an answer with a warning */
-    PG_READS_REFUSED,   /* it cannot ask the primary, or does not catch up */
-    PG_READS_UNABLE,    /* this build of PostgreSQL does not let a read wait */
-    PG_READS_UNCLEAR,   /* what a later version says; never sent */
+    PG_READS_NO_PRIMARY, /* an error, but gateways keep it for the sessions that choose `any` */
+    PG_READS_REFUSED,    /* it cannot ask the primary, or does not catch up */
+    PG_READS_UNABLE,     /* this build of PostgreSQL does not let a read wait */
+    PG_READS_UNCLEAR,    /* what a later version says; never sent */
 };
 
 static inline bool

@@ -217,7 +217,7 @@ static uint8_t
 reads_of(const struct postgres *pg, const struct pg_facts *f)
 {
     static const uint8_t READS[] = {[PULSE_READS_FRESH] = PG_READS_FRESH,
-                                    [PULSE_READS_UNCHECKED] = PG_READS_UNCHECKED,
+                                    [PULSE_READS_NO_PRIMARY] = PG_READS_NO_PRIMARY,
                                     [PULSE_READS_REFUSED] = PG_READS_REFUSED,
                                     [PULSE_READS_UNABLE] = PG_READS_UNABLE};
     const uint64_t state = pg->look.reads.state;

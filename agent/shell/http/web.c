@@ -68,8 +68,7 @@ server_now(const struct agent *agent)
                                .n_cut = pulse.fenced.n_cut,
                                .n_read_waits = pulse.reads.n_waits,
                                .read_waits_us = pulse.reads.waited_us,
-                               .n_reads_refused = pulse.reads.n_refused,
-                               .n_reads_unchecked = pulse.reads.n_unchecked};
+                               .n_reads_refused = pulse.reads.n_refused};
 }
 
 static unsigned

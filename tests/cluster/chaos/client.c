@@ -8,7 +8,7 @@
  *
  *   W sent received outcome host reign timeline lsn writer seq sqlstate
  *   R sent received host reign timeline writer seq
- *   S sent received host writer seq      unless it came with a warning that it may be stale
+ *   S sent received host writer seq
  *
  * outcome: ok; no (refused by an error, so it must not be there); open (no answer, or a
  * session that broke: it may be there or not). What was not told is a dash. An attempt is
@@ -136,17 +136,10 @@ read_row(const struct pg_crew_worker *w, PGconn *conn, uint64_t n)
     return is_good;
 }
 
-static void
-on_notice(void *is_warned, const char *text)
-{
-    *(bool *)is_warned |= strstr(text, "may be stale") != NULL;
-}
-
 /* Mostly of the writer that was answered last, whose row is most likely to be missing. */
 static bool
 read_on_standby(const struct pg_crew_worker *w, PGconn *conn, uint64_t n)
 {
-    static _Thread_local bool is_warned;
     const unsigned writer = n % 4 == 0 ? (unsigned)(n / 4 % n_numbers) : last_writer;
     const uint64_t sent = pg_ask_now_ns();
     char sql[160];
@@ -158,11 +151,9 @@ read_on_standby(const struct pg_crew_worker *w, PGconn *conn, uint64_t n)
                    "SELECT coalesce(max(seq), 0), pg_is_in_recovery() FROM hawser_chaos WHERE "
                    "writer = %u",
                    writer);
-    is_warned = false;
-    (void)PQsetNoticeProcessor(conn, on_notice, &is_warned);
     r = pg_ask(conn, sql, ANSWER_MS);
     is_answered = r != NULL && PQstatus(conn) == CONNECTION_OK;
-    if (strcmp(column(r, 1), "t") == 0 && !is_warned) {
+    if (strcmp(column(r, 1), "t") == 0) {
         pg_crew_note("S %llu %llu %s %u %s",
                      (unsigned long long)sent,
                      (unsigned long long)pg_ask_now_ns(),

@@ -351,8 +351,8 @@ def a_deposed_primary_makes_no_standby_look_fresh(run):
 
 
 @scenario
-def without_a_primary_reads_go_on_with_a_warning(run):
-    """A read that waits can be cancelled, and holds up neither a stop nor a promotion."""
+def a_read_that_waits_can_be_cancelled_and_waits_through_a_promotion(run):
+    """It holds up neither a stop nor a promotion."""
     lab = cluster(run, PATIENT, failover="declared")
     n1, n2, n3 = lab.nodes
     with session(n3) as reader, session(n2) as successor:
@@ -370,17 +370,40 @@ def without_a_primary_reads_go_on_with_a_warning(run):
         n3.start()
         wait_settled(lab)
         n1.power_off()
-        answer = successor.query(READ)
-        check(answer.rows == [["0"]] and "has no primary" in "".join(answer.notices),
-              f"{answer.rows} {answer.text} {answer.notices}")
-        labs.wait_for("the metric", lambda: n2.metric("hawser_fresh_read_warnings_total") == 1)
+        successor.start(READ)
+        wait_waiting(n2, successor)
         lab.hactl("switchover", n2.ip, check=True)
         lab.wait_primary(n2)
+        check(successor.collect().rows == [["0"]], "the read has not waited for the promotion")
     wait_state(n3, "fresh")
     with session(n3) as reader:
         value = write(n2)
         answer = reader.query(READ)
         check(answer.rows == [[value]] and not answer.notices, f"{answer.rows} {answer.notices}")
+
+
+@scenario
+def without_a_primary_a_fresh_read_fails_and_any_other_goes_on(run):
+    """The primary has confirmed a commit that no standby has received."""
+    lab = cluster(run, {**FRESH, "HA_STANDBY_READS_WAIT_MS": "1000", "HA_SYNC": "off",
+                        "HA_LEASE_MS": "4000"}, failover="declared")
+    n1, n2, n3 = lab.nodes
+    with session(n1) as writer, session(n3) as reader, careless(n3) as report:
+        check(reader.value(READ) == "0", "the table is not there")
+        lab.cut(n1)
+        writer.value("UPDATE t SET v = 1")
+        n1.power_off()
+        labs.wait_for("the standby to know", lambda: report.value(
+            "SHOW ha_fence.has_primary") == "off")
+        for _ in range(3):
+            refuses(reader, READ, "has no primary")
+        check(report.value(READ) == "0", "a session that accepts old data gets none")
+        wait_state(n3, "refused")
+        check(n3.http("/replica")[0] == 200, "gateways cannot send such a session here")
+        lab.heal()
+        n1.start()
+        lab.wait_primary(n1)
+        check(labs.wait_for("a read", lambda: reader.query(READ).rows) == [["1"]], "it is stale")
 
 
 @scenario
@@ -411,4 +434,4 @@ def fresh_reads_are_turned_on_while_sessions_are_open(run):
     check(f"{n3.ip} is a delayed" in n3.status()["standby_reads"]["guarantee"], "it is not said")
     with session(n3) as reader:
         reader.value("SET hawser.standby_reads = fresh")
-        check("not enabled" in "".join(reader.query(READ).notices), "it is silently stale")
+        refuses(reader, READ, "not enabled")
