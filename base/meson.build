@@ -19,7 +19,8 @@ base_lib = static_library('base',
 base_dep = declare_dependency(link_with: base_lib, include_directories: root_inc)
 
 # What needs the operating system, and so is not for the pure core.
-tcp_watch_source = files('system/tcp_watch.c') # the poolers' libraries have it too
+tcp_silence_source = files('system/tcp_silence.c') # the PostgreSQL module has it too
+tcp_watch_source = tcp_silence_source + files('system/tcp_watch.c') # and the poolers' libraries
 system_lib = static_library('system',
   'system/address.c',
   'system/beat_timers.c',

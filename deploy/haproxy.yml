@@ -23,6 +23,9 @@ services:
         target: /usr/local/etc/haproxy/ca.crt
     cap_drop: [ALL]
     read_only: true
+    # A client that does not acknowledge an answer is disconnected after 26 s, and frees its locks.
+    sysctls:
+      net.ipv4.tcp_retries2: 6
     ports:
       - {target: 5000, published: "${HAPROXY_WRITE_PORT:-5000}", mode: "${PGPOOL_PUBLISH_MODE:-ingress}"}
       - {target: 5001, published: "${HAPROXY_READ_PORT:-5001}", mode: "${PGPOOL_PUBLISH_MODE:-ingress}"}

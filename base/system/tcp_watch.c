@@ -14,12 +14,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/system/tcp_silence.h"
+
 #define IDLE_S 5
 #define PROBE_EVERY_S 2
 #define PROBES 8
 #define LEAST_WAIT_MS 1000
 #define MOST_WAIT_MS 20000 /* so a new socket is checked before a usual timeout has passed */
-#define UNANSWERED 2       /* a single packet may still be under way */
 #define FDS_MAX 65536      /* a higher descriptor has only the keepalives */
 
 /* By descriptor. The inode shows whether the number still belongs to that socket; 0 = none. */
@@ -51,25 +52,7 @@ shut(int fd, uint32_t inode)
     }
 }
 
-static int64_t
-get_option(int fd, int level, int name)
-{
-    int value = 0;
-
-    return getsockopt(fd, level, name, &value, &(socklen_t){sizeof value}) == 0 ? value : 0;
-}
-
-static int64_t
-keepalive_timeout_ms(int fd)
-{
-    const int64_t probing_s =
-        get_option(fd, IPPROTO_TCP, TCP_KEEPINTVL) * get_option(fd, IPPROTO_TCP, TCP_KEEPCNT);
-
-    return (get_option(fd, IPPROTO_TCP, TCP_KEEPIDLE) + probing_s) * 1000;
-}
-
-/* Returns the milliseconds until the socket needs its next check. A server that reads nothing is
- * probed rarely, but answers each probe, so silence alone proves nothing. */
+/* Returns the milliseconds until the socket needs its next check. */
 static int64_t
 check(int fd)
 {
@@ -81,16 +64,13 @@ check(int fd)
         return MOST_WAIT_MS;
     }
     if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof info}) != 0 ||
-        info.tcpi_state != TCP_ESTABLISHED || get_option(fd, SOL_SOCKET, SO_KEEPALIVE) == 0) {
+        info.tcpi_state != TCP_ESTABLISHED) {
         return MOST_WAIT_MS;
     }
-    const int64_t left_ms =
-        keepalive_timeout_ms(fd) - MIN(info.tcpi_last_ack_recv, info.tcpi_last_data_recv);
-
-    if (left_ms <= 0 && (info.tcpi_retransmits >= UNANSWERED || info.tcpi_probes >= UNANSWERED)) {
+    if (tcp_is_peer_lost(fd, &info)) {
         shut(fd, inode);
     }
-    return left_ms;
+    return tcp_silence_left_ms(fd, &info);
 }
 
 static void *
@@ -141,6 +121,7 @@ tcp_watch(int fd)
     if (fd < 0 || fd >= FDS_MAX) {
         return;
     }
+    tcp_probe_often(fd);
     inodes[fd] = inode_of(fd);
     while (n <= fd && !atomic_compare_exchange_weak(&n_fds, &n, fd + 1)) {
         /* Another thread has raised it meanwhile. */

@@ -1,10 +1,7 @@
 /*
  * tcp_watch.h - ends a TCP connection whose other machine is lost, and no other connection.
  *
- * Keepalives cover a connection on which everything was acknowledged. With unacknowledged bytes the
- * kernel sends no keepalives, and retransmits for 15 minutes, at intervals of up to 2 minutes.
- * TCP_USER_TIMEOUT would limit that, but it also ends the connection to a healthy server that reads
- * nothing for a while, for example because a COPY waits for a lock. So a thread checks the sockets.
+ * A thread checks the sockets, as tcp_silence.h describes.
  *
  * Both functions ignore a socket that is not TCP.
  */

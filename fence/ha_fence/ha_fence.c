@@ -34,6 +34,7 @@
 #include "fence/ha_fence/sessions.h"
 #include "fence/ha_fence/statistics.h"
 #include "fence/ha_fence/subscriptions.h"
+#include "fence/ha_fence/vanished.h"
 
 PG_MODULE_MAGIC;
 
@@ -158,6 +159,7 @@ _PG_init(void)
     fence_init_pressure();
     fence_init_senders();
     fence_init_sessions();
+    fence_init_vanished();
     fence_init_room_statements();
     fence_init_databases();
     fence_init_quota();  /* before the logins, which count the free places after it */

@@ -5,6 +5,7 @@ module_sources = files('canary.c', 'changes.c', 'commit.c', 'gate.c', 'ha_fence.
   'standbys.c', 'subscriptions.c', 'settings.c', 'pooled.c', 'worker.c', 'asker.c', 'fresh.c', 'input.c', 'messages.c',
   'newest.c', 'idle_slots.c', 'notes.c', 'admission.c', 'refusals.c', 'pooling.c', 'kept_settings.c',
   'databases.c', 'quota.c', 'resting.c', 'members.c', 'failover_slots.c', 'read_only.c',
+  'ticks.c', 'vanished.c',
   'described.c', 'hints.c', 'senders.c', 'imports.c', 'room.c', 'room_files.c',
   'pressure.c', 'statistics.c',
   'room_statements.c', 'room_wal.c', 'sessions.c', 'tablespaces.c', '../room_rule.c')
@@ -28,7 +29,7 @@ foreach pg_config : run_command('sh', '-c',
   endif
   name = 'ha_fence_' + major
   install_dir = get_option('prefix') / get_option('libdir') / 'hawser'
-  module = shared_module(name, module_sources, lease_view_sources,
+  module = shared_module(name, module_sources, lease_view_sources, tcp_silence_source,
     name_prefix: '',
     c_args: ['-isystem', pg_include, '-idirafter', libpq_include, '-fno-plt', module_c_args],
     link_args: '-Wl,-Bsymbolic-functions',

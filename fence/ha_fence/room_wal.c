@@ -5,10 +5,6 @@
  */
 #include "fence/ha_fence/room_wal.h"
 
-#include <sys/syscall.h>
-#include <time.h>
-#include <unistd.h>
-
 #include "access/xact.h"
 #include "commands/vacuum.h"
 #include "executor/instrument.h"
@@ -19,6 +15,7 @@
 #include "base/reserve.h"
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/room.h"
+#include "fence/ha_fence/ticks.h"
 
 #define TICK_SIGNAL (SIGRTMIN + 2)
 #define TICK_NS 8000000
@@ -31,9 +28,6 @@
 #else
 #define COST_DELAY VacuumCostDelay
 #define COST_LIMIT VacuumCostLimit
-#endif
-#ifndef sigev_notify_thread_id
-#define sigev_notify_thread_id _sigev_un._tid /* NOLINT(readability-identifier-naming) */
 #endif
 
 static bool has_timer = false;
@@ -93,23 +87,15 @@ on_tick(int signum)
     errno = saved_errno;
 }
 
-/* The signal goes to this thread, and never to one that an extension has started. */
 FENCE_RARE static void
 start_timer(void)
 {
-    const struct sigaction tick = {.sa_handler = on_tick, .sa_flags = SA_RESTART};
-    const struct itimerspec every = {{0, TICK_NS}, {0, TICK_NS}};
-    struct sigevent event = {.sigev_notify = SIGEV_THREAD_ID, .sigev_signo = TICK_SIGNAL};
-    timer_t timer;
-
     has_timer = true;
     if (fence_is_active()) {
         (void)fence_look(); /* maps the standbys' room for autovacuum, which passes no hook */
     }
-    event.sigev_notify_thread_id = (pid_t)syscall(SYS_gettid);
-    if (IsUnderPostmaster && sigaction(TICK_SIGNAL, &tick, NULL) == 0 &&
-        timer_create(CLOCK_THREAD_CPUTIME_ID, &event, &timer) == 0) {
-        (void)timer_settime(timer, 0, &every, NULL);
+    if (IsUnderPostmaster) {
+        fence_ticks_start(CLOCK_THREAD_CPUTIME_ID, TICK_SIGNAL, on_tick, TICK_NS);
     }
 }
 

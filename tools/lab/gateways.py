@@ -157,6 +157,7 @@ class HAProxy(labs.Node):
 
     def start(self, **_changes):
         self.power_on()
+        self.exec("sysctl", "-q", "-w", *shipped.sysctls("haproxy"))
         with open(f"{self.dir}/haproxy.cfg", "w", encoding="utf-8") as f:
             f.write(self.configuration())
         with open(self.log, "ab") as log:

@@ -152,7 +152,11 @@ add_replication_role(const struct postgres *pg, struct pg_text *text)
 static void
 add_connection_defaults(const struct postgres *pg, struct pg_text *text)
 {
-    pg_text_add(text, "authentication_timeout = 30s\n");
+    pg_text_add(text,
+                "authentication_timeout = 30s\n"
+                "tcp_keepalives_idle = 5s\n"
+                "tcp_keepalives_interval = 2s\n"
+                "tcp_keepalives_count = 8\n");
     if (pg->adopted->has_reserve || pg->adopted->max_connections < RESERVING_FROM) {
         return;
     }

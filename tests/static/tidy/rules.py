@@ -52,7 +52,7 @@ ARROWS = {
                        "fence/stderr_nowait.h", "fence/pooled_mark.h", "fence/gateway_login.h",
                        "fence/refusal_log.h", "fence/note_layout.h", "fence/pooled_state.h",
                        "trust/secrets/pooler_login.h", "fence/room_rule.h", "base/reserve.h",
-                       "fence/member_token.h", "base/password_text.h"],
+                       "fence/member_token.h", "base/password_text.h", "base/system/tcp_silence.h"],
     "tools": ["base/", "trust/", "tools/", "agent/core/view/gateway_plan.h",
               "agent/config/variable.h", "agent/config/variables.def", "fence/pooled_mark.h",
               "fence/gateway_login.h", "fence/refusal_log.h", "fence/pooled_state.h",

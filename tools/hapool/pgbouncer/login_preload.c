@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/system/tcp_watch.h"
 #include "tools/hapool/watch_preload.h"
 
 #define EXPORTED __attribute__((visibility("default")))
@@ -34,6 +35,7 @@ accept(int fd, __SOCKADDR_ARG addr, socklen_t *restrict addr_len)
         errno = ECONNABORTED;
         return -1;
     }
+    tcp_watch(accepted);
     return accepted;
 }
 

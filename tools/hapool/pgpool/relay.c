@@ -268,7 +268,8 @@ copy(int from, int to)
     } while (n > 0 ? send_all(to, bytes, (size_t)n) : n < 0 && errno == EINTR);
 }
 
-/* The end of this direction leaves the other one open: the server's last error may be under way. */
+/* The end of this direction leaves the other one open: the server's last error may be under way.
+ * But when Pgpool has closed its socket, the server must notice that nobody awaits its answer. */
 static void *
 copy_to_server(void *data)
 {
@@ -276,6 +277,10 @@ copy_to_server(void *data)
 
     copy(s->pgpool, s->server);
     (void)shutdown(s->server, SHUT_WR);
+    while (poll(&(struct pollfd){.fd = s->pgpool}, 1, -1) < 0 && errno == EINTR) {
+        /* Without events, poll() waits for the end of both directions. */
+    }
+    (void)shutdown(s->server, SHUT_RD);
     return NULL;
 }
 
