@@ -5,7 +5,7 @@ OBJS = ha_fence.o gate.o commit.o canary.o changes.o logins.o outdated.o output.
 	databases.o quota.o resting.o members.o failover_slots.o read_only.o pressure.o statistics.o \
 	asker.o fresh.o input.o messages.o newest.o obstacles.o pooled.o replay.o replicator.o \
 	standbys.o subscriptions.o settings.o worker.o idle_slots.o notes.o admission.o refusals.o \
-	ticks.o vanished.o tcp_silence.o \
+	leftovers.o ticks.o vanished.o tcp_silence.o \
 	pooling.o kept_settings.o described.o hints.o senders.o imports.o room.o room_files.o \
 	room_statements.o room_wal.o sessions.o tablespaces.o room_rule.o lease_view.o lease_host.o
 EXTENSION = ha_fence

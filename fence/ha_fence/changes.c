@@ -14,6 +14,7 @@
 #include "tcop/utility.h"
 
 #include "fence/ha_fence/ha_fence.h"
+#include "fence/ha_fence/leftovers.h"
 #include "fence/ha_fence/outdated.h"
 #include "fence/ha_fence/pooled.h"
 #include "fence/ha_fence/tablespaces.h"
@@ -122,7 +123,9 @@ changes_process_utility(PlannedStmt *stmt,
 
     if (!IsA(stmt->utilityStmt, TransactionStmt)) {
         note(stmt->utilityStmt, text);
+        fence_leftovers_note(stmt->utilityStmt);
         fence_outdate_sessions(stmt->utilityStmt);
+        fence_end_if_outdated(stmt->utilityStmt);
         fence_end_pooled(stmt->utilityStmt);
         fence_tablespace_check(stmt->utilityStmt);
     }

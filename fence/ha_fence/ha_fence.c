@@ -18,6 +18,7 @@
 #include "fence/ha_fence/failover_slots.h"
 #include "fence/ha_fence/fresh.h"
 #include "fence/ha_fence/ha_fence.h"
+#include "fence/ha_fence/leftovers.h"
 #include "fence/ha_fence/logins.h"
 #include "fence/ha_fence/newest.h"
 #include "fence/ha_fence/notes.h"
@@ -153,6 +154,7 @@ _PG_init(void)
     fence_init_gate();
     fence_init_changes();
     fence_init_admission();
+    fence_init_leftovers();
     fence_init_outdated();
     fence_init_pooling();
     fence_init_refusals();

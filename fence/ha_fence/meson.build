@@ -5,7 +5,7 @@ module_sources = files('canary.c', 'changes.c', 'commit.c', 'gate.c', 'ha_fence.
   'standbys.c', 'subscriptions.c', 'settings.c', 'pooled.c', 'worker.c', 'asker.c', 'fresh.c', 'input.c', 'messages.c',
   'newest.c', 'idle_slots.c', 'notes.c', 'admission.c', 'refusals.c', 'pooling.c', 'kept_settings.c',
   'databases.c', 'quota.c', 'resting.c', 'members.c', 'failover_slots.c', 'read_only.c',
-  'ticks.c', 'vanished.c',
+  'leftovers.c', 'ticks.c', 'vanished.c',
   'described.c', 'hints.c', 'senders.c', 'imports.c', 'room.c', 'room_files.c',
   'pressure.c', 'statistics.c',
   'room_statements.c', 'room_wal.c', 'sessions.c', 'tablespaces.c', '../room_rule.c')

@@ -118,8 +118,7 @@ follow_answer(char type, const char *body, size_t len)
 static int
 pooling_putmessage(char type, const char *body, size_t len)
 {
-    has_reset_failed |= type == 'E' && debug_query_string != NULL &&
-                        strncmp(debug_query_string, POOLED_MARK, strlen(POOLED_MARK)) == 0;
+    has_reset_failed |= type == 'E' && pooled_has_mark(debug_query_string, POOLED_MARK);
     if (type == 'Z' && has_reset_failed) {
         ereport(FATAL,
                 (errmsg("terminating a pooled connection that could not be reset. The gateway "

@@ -123,20 +123,14 @@ read_or_rest(void *ssl, void *bytes, int len)
     return n;
 }
 
-static bool
-begins_with(const char *statement, const char *mark)
-{
-    return statement != NULL && strncmp(statement, mark, strlen(mark)) == 0;
-}
-
 /* Any client can send a mark, and risks only its own session. */
 static enum rest
 rest_after(const char *statement)
 {
-    if (begins_with(statement, KEPT_MARK)) {
+    if (pooled_has_mark(statement, KEPT_MARK)) {
         return REST_IN_PGPOOL;
     }
-    if (begins_with(statement, POOLED_MARK)) {
+    if (pooled_has_mark(statement, POOLED_MARK)) {
         return REST_IN_PGBOUNCER;
     }
     return fence_is_lent_by_transaction() ? REST_BETWEEN_TRANSACTIONS : REST_NONE;

@@ -145,6 +145,22 @@ fence_settings_file(const char *name)
     return file;
 }
 
+/* A file, a role, a database and a startup packet all leave their context in reset_scontext. */
+bool
+fence_settings_has_own_name(void)
+{
+    int n = 0;
+    struct config_generic **settings = all_settings(&n);
+    bool is_found = false;
+
+    for (int i = 0; i < n; i++) {
+        is_found |= (settings[i]->flags & GUC_CUSTOM_PLACEHOLDER) != 0 &&
+                    settings[i]->reset_scontext == PGC_INTERNAL;
+    }
+    pfree(settings);
+    return is_found;
+}
+
 void
 fence_settings_tell(int page_fd, struct pulse *p)
 {

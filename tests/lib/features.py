@@ -91,6 +91,14 @@ IN_CI = {
         "gateway wrong_pcp_messages_change_nothing"],
     "a pooled connection and a limit": [
         "gateway one_client_passes_a_limit_of_one_whichever_gateway_it_has_used_before"],
+    "a reused connection": [
+        "gateway seeded_pairs_of_sessions_find_nothing_of_each_other",
+        "gateway only_state_that_outlasts_the_reset_costs_the_pooled_connection",
+        "gateway the_next_client_gets_the_settings_that_its_role_has_now"],
+    "a session whose client is gone": [
+        "gateway sessions_of_a_lost_machine_or_a_killed_client_end_and_no_others"],
+    "fresh reads without a primary": [
+        "integration without_a_primary_a_fresh_read_fails_and_any_other_goes_on"],
     "a session whose server is gone": [
         "gateway sessions_get_an_error_when_the_servers_machine_is_lost"],
     "a backup with a damaged page": [
