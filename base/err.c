@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/command_name.h"
+
 const char *
 err_code_text(int code)
 {
@@ -30,7 +32,7 @@ err_set(struct err *err, int code, const char *fmt, ...)
         err->reason = 0;
         err->n_parts = 0;
         va_start(args, fmt);
-        (void)vsnprintf(err->text, sizeof err->text, fmt, args);
+        (void)vsnprintf(err->text, sizeof err->text, named_format(fmt), args);
         va_end(args);
     }
     return code;
@@ -85,7 +87,7 @@ err_prefix(struct err *err, const char *fmt, ...)
     }
     memcpy(old, err->text, sizeof old);
     va_start(args, fmt);
-    len = vsnprintf(err->text, sizeof err->text, fmt, args);
+    len = vsnprintf(err->text, sizeof err->text, named_format(fmt), args);
     va_end(args);
     if (len >= 0 && (size_t)len < sizeof err->text) {
         (void)snprintf(err->text + len, sizeof err->text - (size_t)len, ": %s", old);

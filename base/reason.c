@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "base/command_name.h"
 #include "base/text.h"
 
 static const char *const CODES[REASON_COUNT] = {
@@ -72,7 +73,7 @@ reason_set(struct err *err, int code, enum reason reason, const char *fmt, ...)
         err->reason = (uint8_t)reason;
         err->n_parts = 0;
         va_start(args, fmt);
-        text_vformat(err->text, sizeof err->text, fmt, args);
+        text_vformat(err->text, sizeof err->text, named_format(fmt), args);
         va_end(args);
     }
     return code;

@@ -183,6 +183,6 @@ declare_primary() {
     elif [ -n "$(member_here)" ]; then
         declare_address "$1"
     else
-        die "no database or witness is running on this node. On a node that runs one, run: hactl switchover $1"
+        die "no database or witness is running on this node. On a node that runs one, run: $(me switchover "$1")"
     fi
 }

@@ -109,7 +109,7 @@ renew_password() {
             "$(me app add "$1")"
     fi
     if is_password_declared "$1" || grep -q "^${STACK}_database " <<<"$mounts"; then
-        die "the password of $1 is managed by hactl roles or ROLE_SECRETS, so nothing was changed. To change it" \
+        die "the password of $1 is managed by $(me roles) or ROLE_SECRETS, so nothing was changed. To change it" \
             "there, see docs/guide/roles.md"
     fi
     for name in $(services_of_mounts "$mounts"); do

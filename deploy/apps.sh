@@ -26,8 +26,8 @@ refuse_taken_name() {
 adopt_role() {
     local status=0
     ! is_password_declared "$1" ||
-        die "the role $1 already exists, and its password is managed by hactl roles or ROLE_SECRETS, so nothing was" \
-            "changed. Choose another name, or first run: hactl roles unset $1"
+        die "the role $1 already exists, and its password is managed by $(me roles) or ROLE_SECRETS, so nothing was" \
+            "changed. Choose another name, or first run: $(me roles unset "$1")"
     add_role "$1" "$app_verifier" adopt || status=$?
     [ "$status" -ne 4 ] || refuse_taken_name "$1"
     [ "$status" -eq 0 ] || primary_failed
@@ -63,7 +63,7 @@ create_role_and_database() {
             "the old password stays valid until you run: $(me app password "$1" --new)"
     ! hactl_in_session hba </dev/null 2>/dev/null | grep -w reject >/dev/null ||
         warn "your access rules (pg_hba.conf) reject some clients. If they reject this role, run:" \
-            "hactl hba insert 1 'host \"$1\" \"$1\" all scram-sha-256'"
+            "$(me hba insert 1 "host \"$1\" \"$1\" all scram-sha-256")"
 }
 
 # $1: the application; then more options.

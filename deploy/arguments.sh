@@ -13,7 +13,7 @@ note_split_time() {
     while shift && [[ -n ${1:-} && $1 != -[!0-9]* ]]; do whole+=" $1" split_time=$whole; done
 }
 refuse_words() {
-    [ -z "$split_time" ] || die "$*. If the time has several words, put it in quotes: --time '$split_time'"
+    [ -z "$split_time" ] || die "$*. If the time has several words, put it in quotes: --time $(quoted "$split_time")"
     die "$*"
 }
 
@@ -51,7 +51,8 @@ check_option() {
 
 # A file, an address or NAME=value is meant to be used. A plain word, such as the stack's name, may not be.
 check_arguments() {
-    local command=${option[command]} usage required extra kind=WORD
+    local command=${option[command]} words usage required extra kind=WORD
+    read -r -a words <<<"$command"
     read -r -a usage <<<"${USAGE[$command]%...}"
     read -r -a required <<<"${USAGE[$command]%%[.[]*}"
     [ ${#arguments[@]} -ge ${#required[@]} ] || refuse_words "usage: $command ${USAGE[$command]}"
@@ -60,7 +61,7 @@ check_arguments() {
     [[ $extra = *[!\ ]* ]] || kind=EMPTY
     [[ $extra != *[./=]* ]] || kind=PATH
     has_word "${IGNORED[$command]}" "$kind" ||
-        refuse_words "$command does not take the argument '$extra' (see $(me help "$command")); nothing was changed"
+        refuse_words "$command does not take the argument '$extra' (see $(me help "${words[@]}")); nothing was changed"
     [ "$kind" = EMPTY ] || warn "$command ignores the argument '$extra'"
 }
 

@@ -23,8 +23,18 @@ PASSPHRASE=PGBACKREST_REPO1_CIPHER_PASS
 # shellcheck source=deploy/commands.sh
 . "$here/commands.sh"
 
+# Prints the arguments as they are typed in a shell, as base/quote.h does.
+quoted() {
+    local word words=()
+    for word; do
+        [[ $word = [!=]* && $word != *[!A-Za-z0-9_.,:/@+=-]* ]] || word="'${word//\'/\'\\\'\'}'"
+        words+=("$word")
+    done
+    printf '%s\n' "${words[*]}"
+}
+
 # The fields of tools/hadeploy/commands.def, which hadeploy gets as its request.
-declare -A option=([resolve]=always [lost]='not asked' [program]=${HAWSER_LAUNCHER:-$0}
+declare -A option=([resolve]=always [lost]='not asked' [program]=${HAWSER_LAUNCHER:-$(quoted "$0")}
     [image_of_database]=$RELEASE_DATABASE_IMAGE [image_of_pgpool]=$RELEASE_PGPOOL_IMAGE
     [image_of_pgbouncer]=$RELEASE_PGBOUNCER_IMAGE [image_of_haproxy]=haproxy:2.6)
 for key in "${FIELDS[@]}"; do option[$key]=${option[$key]:-}; done
@@ -47,14 +57,8 @@ with_line() {
     echo "${place:+$place: }$1"
 }
 
-# Prints a text in which advice names this program in place of hactl (base/system/command_name.h).
-tell() {
-    local text=$* before name
-    for name in ${HAWSER_LAUNCHER:+deploy/hawser} hactl; do
-        for before in ' ' '`' '('; do text=${text//"$before$name "/"$before${option[program]}${option[options]} "}; done
-    done
-    printf '%s\n' "$text"
-}
+tell() { printf '%s
+' "$*"; }
 
 # All faults are reported, and then the program ends.
 n_faults=0
@@ -80,8 +84,8 @@ primary_failed() {
         "To check that, run: $(me status)"
 }
 
-# This program with a verb, as it is typed again.
-me() { echo "${option[program]} $*${option[options]}"; }
+# This program with these arguments, as it is typed again.
+me() { echo "${option[program]} $(quoted "$@")${option[options]}"; }
 
 contains() {
     local word wanted=$1

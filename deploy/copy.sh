@@ -120,8 +120,8 @@ check_stack_of_named_file() {
 # After the command line is read.
 choose_files() {
     has_named_file=${option[env_file]:+1}
-    [[ ${option[env_file]} = @(|"$here/hawser.env") ]] || option[options]=" --env ${option[env_file]}"
-    option[options]+=${option[env_py]:+ --env-py ${option[env_py]}}
+    [[ ${option[env_file]} = @(|"$here/hawser.env") ]] || option[options]=" --env $(quoted "${option[env_file]}")"
+    option[options]+=${option[env_py]:+ --env-py $(quoted "${option[env_py]}")}
     ! is_launched || choose_files_of_copy
     option[env_file]=${option[env_file]:-$here/hawser.env}
     option[env_directory]=$(dirname "${option[env_file]}")
@@ -191,7 +191,7 @@ demand_deployed_release() {
 # $1: the file that this command reads; $2: another one on this machine, for the same stack.
 note_other_file() {
     [[ $2 -nt $1 ]] && ! cmp -s "$1" "$2" || return 0
-    warn "this command reads $1, and ignores the newer file $2. To use that file, run: cp $2 $1"
+    warn "this command reads $1, and ignores the newer file $2. To use that file, run: $(quoted cp "$2" "$1")"
 }
 
 # Before a command that deploys the files, or copies them.

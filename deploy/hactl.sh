@@ -51,7 +51,7 @@ begin_plain_container() {
     [ -n "${option[lost]}" ] || find_running_members service "${STACK}_database"
     plain_container=$(docker run -d --rm --no-healthcheck --log-driver none --entrypoint sleep \
         -e "HA_URL=$(agents_url)" "${reader:-$HAWSER_DATABASE_IMAGE}" infinity) ||
-        die "hactl could not be started on this machine. Run this command on a machine with a database"
+        die "no container could be started on this machine. Run this command on a machine with a database"
     session=$plain_container
 }
 
@@ -146,15 +146,15 @@ meet_needs() {
 
 # $1: the file's suffix; $2: the command that prints the text; then the command line, which gets the edited file.
 edit_and_apply() {
-    local file again word words=() status=0 print
+    local file again=() word words=() status=0 print
     read -r -a print <<<"$2"
     hactl_in_session "${print[@]}" </dev/null >"$scratch/unedited" || return
     file=$(mktemp --tmpdir "hawser-XXXXXX$1") && cat "$scratch/unedited" >"$file"
     if [ "${print[0]}" = settings ]; then
-        again="settings apply $file"
+        again=(settings apply "$file")
         for word in "${@:3}"; do if [ "$word" = edit ]; then words+=(apply "$file"); else words+=("$word"); fi; done
     else
-        again="edit-config --replace $file" words=(--replace "$file" "${@:3}")
+        again=(edit-config --replace "$file") words=(--replace "$file" "${@:3}")
     fi
     trap : INT # Ctrl-C belongs to the editor
     if ! sh -c "${VISUAL:-${EDITOR:-vi}} \"\$1\"" hawser "$file" 3>&- 7>&-; then
@@ -170,7 +170,7 @@ edit_and_apply() {
     if [ "$status" -eq 0 ] && ! contains --dry-run "$@"; then
         rm -f "$file"
     else
-        say "your edits were saved. To try again, correct the file and run: hactl $again" >&2
+        say "your edits were saved. To try again, correct the file and run: $(me "${again[@]}")" >&2
     fi
     return "$status"
 }

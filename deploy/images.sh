@@ -31,7 +31,7 @@ tag_image() { docker tag "$1" "$2" && docker tag "$1" "$3"; }
 push_image() {
     doing "pushing $1"
     { docker tag "$1" "$2" && docker push --quiet "$2"; } >/dev/null ||
-        die "the image $2 could not be pushed. If the registry requires a login, run: docker login ${2%%/*}"
+        die "the image $2 could not be pushed. If the registry requires a login, run: docker login $(quoted "${2%%/*}")"
     [ -z "${3:-}" ] || remove image "$2"
 }
 

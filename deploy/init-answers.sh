@@ -132,7 +132,8 @@ put_sftp() {
             die "$made_key or its .pub file already exists, and was not created by init. To use that key, specify it" \
                 "with --backup-key. Otherwise, move it to another directory"
         say "this public key must be authorized for $account@$host: $(<"$made_key.pub")"
-        say "to install the key, run this in another terminal: ssh-copy-id -f -s -i $made_key -p $port $account@$host"
+        say "to install the key, run this in another terminal:" \
+            "$(quoted ssh-copy-id -f -s -i "$made_key" -p "$port" "$account@$host")"
         doing ''
         ! [[ -t 0 && -t 2 ]] || read -r -p "Press Enter when the key is installed. " _
     fi

@@ -242,6 +242,6 @@ apply_saved_settings() {
     elif [ -n "$1" ]; then
         cat "$scratch/applied" >&2
         die "the data was restored, but the saved settings and access rules were NOT applied. Correct" \
-            "$saved_settings, then pass it as standard input to: hactl settings apply -"
+            "$saved_settings, then pass it as standard input to: $(me settings apply -)"
     fi
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/api/api_json.h"
+#include "base/command_name.h"
 
 #define PLAIN_TYPE "text/plain; charset=utf-8"
 #define PLAIN_MAX 512
@@ -44,9 +45,9 @@ static void HA_PRINTF(4, 0)
     refuse(struct api_answer *out, int status, enum reason reason, const char *fmt, va_list args)
 {
     json_t *o = json_object();
-    char text[256];
+    char text[256 + COMMAND_NAME_MAX];
 
-    (void)vsnprintf(text, sizeof text, fmt, args);
+    (void)vsnprintf(text, sizeof text, named_format(fmt), args);
     put_int(o, "code", status == 404 ? HA_ENOTFOUND : HA_EINVAL);
     put_text(o, "reason", reason_code(reason));
     put_text(o, "text", text);
@@ -84,7 +85,7 @@ api_answer_plain(struct api_answer *out, int status, const char *fmt, ...)
     va_list args;
 
     va_start(args, fmt);
-    (void)vsnprintf(text, sizeof text, fmt, args);
+    (void)vsnprintf(text, sizeof text, named_format(fmt), args);
     va_end(args);
     api_answer_text(out, status, PLAIN_TYPE, strdup(text));
 }

@@ -1,9 +1,12 @@
 #include "agent/api/api_json.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "agent/net/http/http.h"
+#include "base/command_name.h"
 #include "base/lsn.h"
+#include "base/text.h"
 
 json_t *
 api_request_object(const struct http_request *request)
@@ -82,4 +85,30 @@ get_text(const json_t *object, const char *key)
     const char *text = json_string_value(json_object_get(object, key));
 
     return text != NULL ? text : "";
+}
+
+static void
+chain(json_t *object, const char *key, const char *program, const char *words)
+{
+    const char *before = get_text(object, key);
+
+    (void)json_object_set_new(
+        object,
+        key,
+        json_sprintf("%s%s%s%s", before, before[0] != '\0' ? " && " : "", program, words));
+}
+
+void
+add_command(json_t *object, const char *key, const char *command)
+{
+    char shown_key[64];
+
+    if (command[0] == '\0') {
+        return;
+    }
+    chain(object, key, "", command);
+    if (strcmp(command_name(), "hactl") != 0 && text_begins(command, UNNAMED("hactl "))) {
+        (void)snprintf(shown_key, sizeof shown_key, "shown_%s", key);
+        chain(object, shown_key, command_name(), command + strlen("hactl"));
+    }
 }

@@ -22,6 +22,10 @@ void put_bool(json_t *object, const char *key, bool value);
 void put_lsn(json_t *object, const char *key, uint64_t lsn);
 void put_id(json_t *object, const char *key, uint64_t id); /* 16 hex digits, or null for 0 */
 
+/* Sets a command that begins with "hactl ", or appends it with && to the one that is there. With
+ * HAWSER_COMMAND, the key "shown_KEY" gets the same command with that name. "" changes nothing. */
+void add_command(json_t *object, const char *key, const char *command);
+
 /* "" unless the object has a text under that key. */
 const char *get_text(const json_t *object, const char *key);
 

@@ -4,10 +4,11 @@
 #include <string.h>
 
 #include "agent/core/io/rules.h"
+#include "base/command_name.h"
 #include "store/state/voters.h"
 
 #define NO_PRIMARY "no primary, writes wait: "
-#define ASK_HACTL "Run `hactl status` to see what to do."
+#define ASK_HACTL NAMED_LATER("Run `hactl status` to see what to do.")
 
 void
 roster_make(struct roster *roster, const struct core *core)
@@ -108,10 +109,11 @@ outage_explain(const struct roster *roster, struct cluster_event *out)
     const char *to_do = rule_to_do(rule);
 
     /* An event is one line of the log. Advice that would be cut off is left to hactl status. */
-    if (sizeof NO_PRIMARY ".  " ASK_HACTL + strlen(why) + strlen(to_do) > sizeof out->text) {
+    if (sizeof NO_PRIMARY ".  " + strlen(named_text(ASK_HACTL)) + strlen(why) + strlen(to_do) >
+        sizeof out->text) {
         to_do = "";
     }
-    (void)snprintf(out->text,
+    named_snprintf(out->text,
                    sizeof out->text,
                    NO_PRIMARY "%s. %s%s" ASK_HACTL,
                    why,

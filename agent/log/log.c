@@ -12,6 +12,7 @@
 
 #include "agent/core/io/effect.h"
 #include "agent/log/log_recent.h"
+#include "base/command_name.h"
 #include "base/system/clock.h"
 #include "base/system/small_file.h"
 
@@ -280,7 +281,7 @@ static void HA_PRINTF(4, 0)
         return;
     }
     fill(&line, level, rule, event);
-    (void)vsnprintf(line.text, sizeof line.text, fmt, args);
+    (void)vsnprintf(line.text, sizeof line.text, named_format(fmt), args);
     if (ring != NULL) {
         push(&line);
     } else {

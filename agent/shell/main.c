@@ -38,6 +38,7 @@
 #include "agent/shell/room.h"
 #include "agent/shell/settings/document_consumers.h"
 #include "agent/shell/stall.h"
+#include "base/command_name.h"
 #include "base/level.h"
 #include "base/path.h"
 #include "base/system/clock.h"
@@ -664,6 +665,7 @@ main(int argc, char **argv)
         fprintf(stderr, "haagent: %s\n", err.text);
         return 1;
     }
+    command_name_set(agent.config.command_name);
     status = run(&agent);
     death_file_remove(&agent.death, agent.lease_path);
     journal_close(&agent);

@@ -7,6 +7,7 @@
 #include "agent/api/schedule/schedule_pages.h"
 #include "agent/core/schedule/schedule_step.h"
 #include "agent/shell/http/audit.h"
+#include "base/command_name.h"
 #include "base/memory.h"
 #include "base/system/clock.h"
 
@@ -221,10 +222,10 @@ serve(struct agent *agent, const struct api_view *view)
             r->was_proposed ? 504 : 503,
             r->was_proposed ? REASON_OUTCOME_UNKNOWN : REASON_NO_MAJORITY,
             r->was_proposed
-                ? "a majority of the members has not confirmed the change, but it may still take "
-                  "effect; run hactl status"
-                : "an earlier change is still waiting for a majority of the members to confirm it; "
-                  "check with hactl status, and try again",
+                ? named_text("a majority of the members has not confirmed the change, but it may "
+                             "still take effect; run hactl status")
+                : named_text("an earlier change is still waiting for a majority of the members to "
+                             "confirm it; check with hactl status, and try again"),
             &answer);
     } else if (r->version != 0 || s->is_proposing) {
         return;

@@ -7,6 +7,7 @@
 #include "agent/shell/beat.h"
 #include "agent/shell/failover/diverged.h"
 #include "agent/shell/slots_lost.h"
+#include "base/command_name.h"
 #include "base/memory.h"
 #include "base/system/clock.h"
 #include "base/system/notify.h"
@@ -102,7 +103,7 @@ notify_manager(const struct core *core)
 {
     const uint32_t declared = core->state.declaration.lease_ms;
     const uint64_t lease_ms = declared != 0 ? declared : core->config.declaration.lease_ms;
-    char status[80];
+    char status[80 + COMMAND_NAME_MAX];
 
     if (!notify_is_due(core->now.ms)) {
         return;
@@ -112,7 +113,7 @@ notify_manager(const struct core *core)
                    "%s%s",
                    core_has_lease(core) ? "primary" : "not the primary",
                    rule_waits_for_operator(core->rule)
-                       ? "; waiting for an administrator: run hactl status"
+                       ? named_text("; waiting for an administrator: run hactl status")
                        : "");
     notify_alive(core->now.ms, lease_ms + core->config.lapse_ms, status);
 }

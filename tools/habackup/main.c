@@ -9,6 +9,7 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 
+#include "base/command_name.h"
 #include "base/lsn.h"
 #include "base/system/timestamp.h"
 #include "base/try.h"
@@ -193,13 +194,14 @@ main(int argc, char **argv)
     const struct verb *verb = parse(argc, argv, &task);
 
     if (verb == NULL) {
-        (void)fputs(
+        named_fputs(
             "usage: habackup --repository=REPOSITORY [--cluster=ID] list\n"
             "       habackup --repository=REPOSITORY --cluster=ID archive-get NAME PATH\n"
             "The other commands are internal. To manage backups, see hactl backups --help.\n",
             stderr);
         return EXIT_USAGE;
     }
+    command_name_set(getenv("HAWSER_COMMAND"));
     (void)umask(077);
     if (verb->is_nice) {
         (void)setpriority(PRIO_PROCESS, 0, NICENESS);

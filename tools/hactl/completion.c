@@ -147,11 +147,11 @@ verb_completion(struct context *c)
     const bool is_zsh = strcmp(shell, "zsh") == 0;
 
     if (!is_zsh && strcmp(shell, "bash") != 0) {
-        (void)fputs("hactl: usage: hactl completion bash|zsh\n", c->err);
+        named_fputs("hactl: usage: hactl completion bash|zsh\n", c->err);
         return EXIT_USAGE;
     }
     (void)fprintf(
-        to, "%s# Made by: hactl completion %s\n", is_zsh ? "#compdef hactl\n" : "", shell);
+        to, UNNAMED("%s# Made by: hactl completion %s\n"), is_zsh ? "#compdef hactl\n" : "", shell);
     print_offer(to);
     (void)fputs(is_zsh ? ZSH_TAIL : BASH_TAIL, to);
     return EXIT_YES;

@@ -68,7 +68,7 @@ print_options(const char *title, const struct verb *verb, FILE *to)
                        row->arg == NULL ? "" : row->arg);
         (void)fputs(title, to);
         title = "";
-        print_entry(left, row->help, to);
+        print_entry(left, named_text(row->help), to);
     }
 }
 
@@ -92,10 +92,10 @@ print_overview(FILE *to)
             if (snprintf(left, sizeof left, "%s %s", verb->name, verb->args) > INDENT - 4) {
                 (void)snprintf(left, sizeof left, "%s ...", verb->name);
             }
-            print_entry(left, verb->summary, to);
+            print_entry(left, named_text(verb->summary), to);
         }
     }
-    (void)fputs("\nOptions for all commands (for details, run hactl help options):\n ", to);
+    named_fputs("\nOptions for all commands (for details, run hactl help options):\n ", to);
     for (size_t i = 0; (row = options_row(i)) != NULL; i++) {
         if (row->variant == NULL) {
             (void)fprintf(to, " --%s", row->name);
@@ -122,16 +122,16 @@ verb_help(struct context *c)
     } else if (args_check_verb(word, &err) == HA_OK) {
         const struct verb *verb = args_verb(word);
 
-        (void)fprintf(c->out,
+        named_fprintf(c->out,
                       "usage: hactl %s%s%s [options]\n\n  ",
                       verb->name,
                       verb->args[0] == 0 ? "" : " ",
                       verb->args);
-        print_wrapped(verb->description, 2, c->out);
+        print_wrapped(named_text(verb->description), 2, c->out);
         print_options("\nOptions:\n", verb, c->out);
-        (void)fprintf(c->out, "\nExample: %s\n", verb->example);
+        (void)fprintf(c->out, "\nExample: %s\n", named_text(verb->example));
     } else {
-        (void)fprintf(c->err, "hactl: %s\n", err.text);
+        named_fprintf(c->err, "hactl: %s\n", err.text);
         return EXIT_USAGE;
     }
     return EXIT_YES;

@@ -3,8 +3,6 @@
  */
 #include <string.h>
 
-#include "base/names.h"
-#include "base/system/command_name.h"
 #include "tools/hactl/args.h"
 #include "tools/hactl/common/environment.h"
 #include "tools/hactl/common/nearest.h"
@@ -37,7 +35,7 @@ check_cluster(struct context *c)
     enum exit_status status = best == NULL ? EXIT_UNREACHABLE : EXIT_YES;
 
     if (best != NULL && strcmp(picture_text(best, "scope"), c->options.words[0]) != 0) {
-        (void)fprintf(c->err,
+        named_fprintf(c->err,
                       "hactl: connected to the cluster %s, not to %s. To contact another cluster, "
                       "use --url\n",
                       picture_word(best, "scope"),
@@ -75,11 +73,11 @@ ask_agents(struct context *c, const struct verb *verb)
     enum exit_status status = EXIT_USAGE;
 
     if (environment_agents(c->options.url, &c->agents, &err) != HA_OK) {
-        (void)fprintf(c->err, "hactl: %s\n", err.text);
+        named_fprintf(c->err, "hactl: %s\n", err.text);
         return EXIT_USAGE;
     }
     if (c->options.config_file != NULL) {
-        (void)fprintf(
+        named_fprintf(
             c->err,
             "hactl: warning: hactl does not read the configuration file %s. It contacts %s%s\n",
             c->options.config_file,
@@ -94,7 +92,7 @@ ask_agents(struct context *c, const struct verb *verb)
         status = has_cluster ? check_cluster(c) : EXIT_YES;
         status = status == EXIT_YES ? run_verb(c, verb) : status;
     } else {
-        (void)fprintf(c->err, "hactl: %s\n", err.text);
+        named_fprintf(c->err, "hactl: %s\n", err.text);
     }
     client_close(&c->agents);
     return status;
@@ -118,7 +116,7 @@ offer_word(const struct context *c, const struct verb *verb)
     const char *hint = nearest_hint(&nearest, "");
 
     if (hint[0] != 0) {
-        (void)fprintf(
+        named_fprintf(
             c->err, "hactl: %s %s: unknown subcommand%s\n", verb->name, nearest.typed, hint);
     }
 }
@@ -127,7 +125,7 @@ static void
 offer_quotes(const struct context *c)
 {
     if (c->options.quoted_time[0] != '\0') {
-        (void)fprintf(c->err,
+        named_fprintf(c->err,
                       "hactl: if the time has several words, put it in quotes: %s\n",
                       c->options.quoted_time);
     }
@@ -150,41 +148,23 @@ run_parsed(struct context *c)
     return status;
 }
 
-/* Such output is for a program, or contains the user's own texts. */
-static bool
-prints_data(const struct options *o)
-{
-    return o->is_json || o->format > FORMAT_PRETTY ||
-           names_contain("query show-config edit-config settings hba ident roles databases tags "
-                         "log audit report uri completion",
-                         o->verb);
-}
-
 enum exit_status
 hactl_run(int argc, char **argv, FILE *out, FILE *err_out)
 {
     static struct context c;
-    const char *name = environment_or("HACTL_AS", NULL);
-    FILE *prose = name != NULL ? command_name_stream(out, name) : out;
     struct err err = {0};
     enum exit_status status = EXIT_USAGE;
 
     memset(&c, 0, sizeof c);
-    c.err = name != NULL ? command_name_stream(err_out, name) : err_out;
-    if (name != NULL) {
-        (void)setvbuf(c.err, NULL, _IONBF, 0); /* a question ends without a newline */
-    }
+    c.out = out;
+    c.err = err_out;
+    command_name_set(environment_or("HACTL_AS", NULL));
     if (args_parse(argc, argv, &c.options, &err) == HA_OK) {
-        c.out = prints_data(&c.options) ? out : prose;
-        c.advice = c.options.is_json ? c.err : prose;
+        c.advice = c.options.is_json ? c.err : c.out;
         status = run_parsed(&c);
     } else {
-        (void)fprintf(c.err, "hactl: %s\n", err.text);
+        named_fprintf(c.err, "hactl: %s\n", err.text);
         offer_quotes(&c);
-    }
-    if (name != NULL) {
-        (void)fclose(prose);
-        (void)fclose(c.err);
     }
     return status;
 }

@@ -9,6 +9,7 @@
 
 #include "agent/config/config.h"
 #include "agent/config/config_value.h"
+#include "base/command_name.h"
 #include "base/envfile.h"
 #include "base/names.h"
 #include "tools/hadeploy/hadeploy.h"
@@ -26,11 +27,11 @@ why_not(const char *name)
     size_t n;
 
     if (matches(name, "_OTHER_FILE$")) {
-        return "to replace a secret, use deploy/hawser rotate";
+        return named_text("to replace a secret, use deploy/hawser rotate");
     }
     for (const struct config_variable *v = config_variables(&n); n > 0; n--, v++) {
         if (v->why_not != NULL && names_contain(both, v->name)) {
-            return v->why_not;
+            return named_text(v->why_not);
         }
     }
     return matches(name, "^POSTGRES_.*_FILE$") ? format("set %.*s to the value instead", stem, name)

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "agent/events/notify/request.h"
+#include "base/command_name.h"
 #include "tools/hadeploy/hadeploy.h"
 
 #define TIMEOUT_MS 10000
@@ -79,7 +80,7 @@ try_receivers(const char *urls)
     }
     /* clang-format off */
     const json_t *news = json_pack("{s:b, s:s, s:s, s:s, s:s}", "is_test", true, "test", "init",
-        "cluster", env_get("STACK"), "node", "deploy/hawser init", "now", "Nothing is deployed yet.");
+        "cluster", env_get("STACK"), "node", named_text("deploy/hawser init"), "now", "Nothing is deployed yet.");
     /* clang-format on */
 
     for (const struct receiver *r = all.at; r < all.at + all.n; r++) {

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/command_name.h"
 #include "base/encrypted_folder.h"
 #include "tools/hadeploy/deployment.h"
 
@@ -85,7 +86,8 @@ haproxy_configuration(void)
 static const char *
 haproxy_ca(void)
 {
-    return format("%s\n", text_or(request.ca, "# deploy/hawser puts here what hactl ca prints"));
+    return format("%s\n",
+                  text_or(request.ca, UNNAMED("# deploy/hawser puts here what hactl ca prints")));
 }
 
 static const char *

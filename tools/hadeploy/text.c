@@ -10,6 +10,7 @@
 
 #include "agent/config/config.h"
 #include "agent/config/config_value.h"
+#include "base/command_name.h"
 #include "base/names.h"
 #include "base/text.h"
 #include "tools/hadeploy/hadeploy.h"
@@ -23,7 +24,7 @@ format(const char *fmt, ...)
     va_list args;
 
     va_start(args, fmt);
-    if (vasprintf(&text, fmt, args) < 0) {
+    if (vasprintf(&text, named_format(fmt), args) < 0) {
         abort();
     }
     va_end(args);

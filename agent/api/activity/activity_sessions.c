@@ -86,9 +86,20 @@ command_to_end(const json_t *session, const char *address)
     /* Transaction managers put Base64 and colons into the name. */
     if (activity_is_plain(database) && gid[strspn(gid, PLAIN "+/=:")] == '\0') {
         return json_sprintf(
-            "hactl query -d %s --pinned -c \"ROLLBACK PREPARED '%s'\"", database, gid);
+            UNNAMED("hactl query -d %s --pinned -c \"ROLLBACK PREPARED '%s'\""), database, gid);
     }
-    return json_string("hactl query --pinned -c \"TABLE pg_catalog.pg_prepared_xacts\"");
+    return json_string(UNNAMED("hactl query --pinned -c \"TABLE pg_catalog.pg_prepared_xacts\""));
+}
+
+static json_t *
+with_command_to_end(json_t *row, const json_t *session, const char *address)
+{
+    json_t *command = command_to_end(session, address);
+
+    (void)json_object_set_new(row, "command", json_null());
+    add_command(row, "command", json_is_string(command) ? json_string_value(command) : "");
+    json_decref(command);
+    return row;
 }
 
 /* ---- queues ---- */
@@ -193,13 +204,10 @@ activity_queues(const json_t *measured, const char *address)
 
     for (size_t i = 0; i < json_array_size(sessions); i++) {
         if (!places[i].is_waiting && places[i].first_child != NONE) {
+            json_t *queue = json_pack("{s:o}", "sessions", list_tree(sessions, places, i));
+
             (void)json_array_append_new(
-                queues,
-                json_pack("{s:o, s:o}",
-                          "command",
-                          command_to_end(json_array_get(sessions, i), address),
-                          "sessions",
-                          list_tree(sessions, places, i)));
+                queues, with_command_to_end(queue, json_array_get(sessions, i), address));
         }
     }
     free(places);
@@ -220,10 +228,8 @@ activity_running(const json_t *measured, const char *address)
             !activity_is(session, "type", "parallel worker") &&
             !activity_is(session, "type", "walsender") &&
             get_text(session, "database")[0] != '\0') {
-            json_t *described = describe(session);
-
-            (void)json_object_set_new(described, "command", command_to_end(session, address));
-            (void)json_array_append_new(running, described);
+            (void)json_array_append_new(running,
+                                        with_command_to_end(describe(session), session, address));
         }
     }
     return running;

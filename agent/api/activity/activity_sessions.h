@@ -13,6 +13,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/command_name.h"
+
 /* [{"command", "sessions"}] for each session that blocks others and waits for no lock itself. That
  * session is the first of "sessions", a tree in preorder whose entries have a "depth". */
 json_t *activity_queues(const json_t *measured, const char *address);
@@ -35,7 +37,7 @@ bool activity_is_plain(const char *name);
 /* Begins a command whose statement follows. An application may have functions and operators with
  * the names of PostgreSQL's own, so the search path is set first. */
 #define ACTIVITY_END_SESSIONS                                                                      \
-    "hactl query -m %s --pinned -c \"SET search_path = pg_catalog; "                               \
-    "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE "
+    UNNAMED("hactl query -m %s --pinned -c \"SET search_path = pg_catalog; "                       \
+            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE ")
 
 #endif

@@ -2,34 +2,44 @@
 
 #include "agent/api/activity/activity_sessions.h"
 #include "agent/api/api_json.h"
+#include "base/command_name.h"
+#include "base/quote.h"
+#include "base/text.h"
 
-#define TURN_ON "hactl settings set hawser.query_statistics=on && hactl restart --pending"
-
-static json_t *
-command_to_vacuum(const json_t *table)
+static void
+add_statement(json_t *table, const char *verb, const char *rest)
 {
-    const char *database = get_text(table, "database");
-    const char *schema = get_text(table, "schema");
-    const char *name = get_text(table, "table");
+    char statement[QUOTED_MAX];
+    char command[2 * QUOTED_MAX + 64];
 
-    if (!activity_is_plain(database) || !activity_is_plain(schema) || !activity_is_plain(name)) {
-        return json_null();
+    (void)snprintf(statement,
+                   sizeof statement,
+                   "%s %.200s.%.200s%s",
+                   verb,
+                   quote_identifier(get_text(table, "schema")).text,
+                   quote_identifier(get_text(table, "table")).text,
+                   rest);
+    (void)snprintf(command,
+                   sizeof command,
+                   UNNAMED("hactl query -d %s --pinned -c %s"),
+                   quote_shell(get_text(table, "database")).text,
+                   quote_shell(statement).text);
+    add_command(table, "command", command);
+}
+
+/* A control character cannot be shown, so such a command would be copied with another name. */
+static void
+add_vacuum(json_t *table)
+{
+    (void)json_object_set_new(table, "command", json_null());
+    if (text_has_control(get_text(table, "database")) ||
+        text_has_control(get_text(table, "schema")) || text_has_control(get_text(table, "table"))) {
+        return;
     }
-    json_t *vacuum = json_sprintf(
-        "hactl query -d %s --pinned -c 'VACUUM (ANALYZE) \"%s\".\"%s\"'", database, schema, name);
-
-    if (!json_is_true(json_object_get(table, "is_autovacuum_off"))) {
-        return vacuum;
+    add_statement(table, "VACUUM (ANALYZE)", "");
+    if (json_is_true(json_object_get(table, "is_autovacuum_off"))) {
+        add_statement(table, "ALTER TABLE", " RESET (autovacuum_enabled)");
     }
-    json_t *both = json_sprintf("%s && hactl query -d %s --pinned -c 'ALTER TABLE \"%s\".\"%s\" "
-                                "RESET (autovacuum_enabled)'",
-                                json_string_value(vacuum),
-                                database,
-                                schema,
-                                name);
-
-    json_decref(vacuum);
-    return both;
 }
 
 static json_t *
@@ -38,9 +48,7 @@ list_tables(const json_t *measured)
     json_t *tables = json_deep_copy(json_object_get(measured, "tables"));
 
     for (size_t i = 0; i < json_array_size(tables); i++) {
-        json_t *table = json_array_get(tables, i);
-
-        (void)json_object_set_new(table, "command", command_to_vacuum(table));
+        add_vacuum(json_array_get(tables, i));
     }
     return tables;
 }
@@ -61,7 +69,11 @@ api_activity_json(const json_t *measured, const char *name, const char *address)
     const bool is_complete = json_is_true(json_object_get(settings, "has_statistics")) &&
                              json_is_true(json_object_get(settings, "has_slow_log"));
 
-    put_text_or_null(server, "enable_command", is_complete ? "" : TURN_ON);
+    (void)json_object_set_new(server, "enable_command", json_null());
+    if (!is_complete) {
+        add_command(server, "enable_command", "hactl settings set hawser.query_statistics=on");
+        add_command(server, "enable_command", "hactl restart --pending");
+    }
     (void)json_object_set_new(server, "connections", activity_connections(measured));
     (void)json_object_set_new(server, "queues", activity_queues(measured, address));
     (void)json_object_set_new(server, "running", activity_running(measured, address));

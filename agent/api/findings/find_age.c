@@ -7,6 +7,7 @@
 
 #include "agent/api/findings/finders.h"
 #include "agent/core/io/outlook.h"
+#include "base/command_name.h"
 
 #define HALF_YEAR_S (183LL * 24 * 3600)
 #define YEAR_2020_S 1577836800 /* older than PostgreSQL 13: some builds erase the files' dates */
@@ -27,10 +28,11 @@ note_end_of_life(const struct finder *f, int major, time_t now)
 
         finding_advise(
             finding,
-            "This version no longer receives fixes, so upgrade to a newer major version. On a "
-            "Swarm, use `deploy/hawser upgrade`. Otherwise, give all members an image or packages "
-            "with both versions, and run `hactl upgrade MAJOR --check`. Then run the same command "
-            "without --check, which stops writes for a while.",
+            named_text(
+                "This version no longer receives fixes, so upgrade to a newer major version. On a "
+                "Swarm, use `deploy/hawser upgrade`. Otherwise, give all members an image or "
+                "packages with both versions, and run `hactl upgrade MAJOR --check`. Then run the "
+                "same command without --check, which stops writes for a while."),
             NULL);
         finding_set_item(finding, "major");
     }
@@ -53,11 +55,12 @@ note_old_build(const struct finder *f, int version, time_t built, time_t now)
                                   version % 10000,
                                   day);
 
-    finding_advise(finding,
-                   "It probably lacks recent security fixes. On a Swarm, get the files of a newer "
+    finding_advise(
+        finding,
+        named_text("It probably lacks recent security fixes. On a Swarm, get the files of a newer "
                    "Hawser release, and run `deploy/hawser update` from them. Without Swarm, "
-                   "upgrade the packages, and restart the agents one at a time.",
-                   NULL);
+                   "upgrade the packages, and restart the agents one at a time."),
+        NULL);
     finding_set_item(finding, day);
 }
 

@@ -11,6 +11,7 @@
 #include "agent/api/findings/receivers.h"
 #include "agent/api/schedule/schedule_pages.h"
 #include "agent/api/status/api_advice.h"
+#include "base/command_name.h"
 #include "base/system/timestamp.h"
 #include "store/state/reign_cause.h"
 #include "store/state/sync.h"
@@ -62,6 +63,7 @@ find_outage(const struct finder *f)
     json_t *finding = finding_add(f, NULL, "%s: %s", LEADS[problem], get_text(advice, "why"));
 
     finding_advise(finding, get_text(advice, "do"), get_text(advice, "command"));
+    (void)json_object_set(finding, "shown_command", json_object_get(advice, "shown_command"));
     put_bool(finding, "has_advice", true);
     if (f->advice->risk[0] != 0) {
         put_text(finding, "risk", f->advice->risk);
@@ -84,9 +86,9 @@ find_rejected_clients(const struct finder *f)
         finding_advise(
             finding_add(
                 f, m->address, "%s is the primary, but it rejects all client connections", m->name),
-            "Hawser has not been able to apply the access rules (pg_hba) on this server yet. Run "
-            "`hactl status`: the line that begins with `Access` shows the invalid rule. Correct "
-            "that rule in your HA_HBA_FILE or with `hactl hba`.",
+            named_text("Hawser has not been able to apply the access rules (pg_hba) on this server "
+                       "yet. Run `hactl status`: the line that begins with `Access` shows the "
+                       "invalid rule. Correct that rule in your HA_HBA_FILE or with `hactl hba`."),
             NULL);
     }
 }
@@ -125,7 +127,7 @@ find_failover(const struct finder *f)
     const struct state *s = &p->core->state;
     const struct reign_row *row = state_reign(s, s->opened_reign);
     const struct reign_row *before = failed_reign(p);
-    char to_do[512];
+    char to_do[512 + COMMAND_NAME_MAX];
     char item[24];
 
     if (before == NULL) {
@@ -154,10 +156,11 @@ find_failover(const struct finder *f)
         "reboot, and `dmesg` to check for memory or disk errors. To see the sequence of events, "
         "run:",
         reign_left_bytes(row) > 0
-            ? "Any commit in those changes is missing from the database. When the old primary is "
-              "back, `hactl diverged` lists the commits that Hawser has saved."
-            : "No urgent action is needed if `hactl status` shows the old primary as a standby "
-              "again.");
+            ? named_text(
+                  "Any commit in those changes is missing from the database. When the old primary "
+                  "is back, `hactl diverged` lists the commits that Hawser has saved.")
+            : named_text("No urgent action is needed if `hactl status` shows the old primary as a "
+                         "standby again."));
     finding_advise(finding, to_do, "hactl events");
     (void)snprintf(item, sizeof item, "%llu", (unsigned long long)row->reign);
     finding_set_item(finding, item);
@@ -188,12 +191,13 @@ find_lost_members(const struct finder *f)
                         words[0] != 0 ? "; its Hawser agent exited with this error: " : "",
                         words);
 
-        finding_advise(finding,
-                       "Check that the machine is running and connected to the network. It rejoins "
+        finding_advise(
+            finding,
+            named_text("Check that the machine is running and connected to the network. It rejoins "
                        "the cluster automatically when it is back. If the machine is running, read "
                        "the log of its Hawser agent: run `deploy/hawser logs` on a Swarm, `docker "
-                       "compose logs` with Compose, or `journalctl -u hawser-agent` on Debian.",
-                       NULL);
+                       "compose logs` with Compose, or `journalctl -u hawser-agent` on Debian."),
+            NULL);
         if (m->is_known && (m->status.is_stopping || m->status.is_leaving)) {
             finding_set_planned(finding, REBOOT_S);
         }
@@ -230,11 +234,12 @@ find_not_ready(const struct finder *f)
         can_ever_fail_over(f->picture->core)) {
         json_t *finding = finding_add(f, NULL, "NOT READY for a failover: %s", f->readiness->text);
 
-        finding_advise(finding,
-                       "Keep the primary's machine running, because writes would stop without it. "
+        finding_advise(
+            finding,
+            named_text("Keep the primary's machine running, because writes would stop without it. "
                        "Start any member that is unreachable, and fix the other problems that "
-                       "`hactl status` shows. To see what each member is waiting for, run:",
-                       "hactl explain");
+                       "`hactl status` shows. To see what each member is waiting for, run:"),
+            "hactl explain");
         finding_blame(finding, find_missing_voter(f->picture, false));
     }
 }
@@ -267,10 +272,11 @@ void
 find_too_few_members(const struct finder *f)
 {
     if (head_of(f->picture) != NULL && !can_ever_fail_over(f->picture->core)) {
-        finding_advise(finding_add(f, NULL, "NOT READY for a failover: %s", f->readiness->text),
-                       "Add machines until `hactl members` lists three members. On a Swarm, add "
-                       "each new address to REPLICAS_IP in hawser.env, and deploy again.",
-                       NULL);
+        finding_advise(
+            finding_add(f, NULL, "NOT READY for a failover: %s", f->readiness->text),
+            named_text("Add machines until `hactl members` lists three members. On a Swarm, add "
+                       "each new address to REPLICAS_IP in hawser.env, and deploy again."),
+            NULL);
     }
 }
 
@@ -300,8 +306,9 @@ find_no_election(const struct finder *f)
 
         finding_advise(
             finding,
-            "Run `hactl members`, and start any member that is unreachable. If all members are "
-            "running, open TCP port 7420 (HA_PEER_PORT) between their machines.",
+            named_text(
+                "Run `hactl members`, and start any member that is unreachable. If all members are "
+                "running, open TCP port 7420 (HA_PEER_PORT) between their machines."),
             NULL);
         finding_blame(finding, find_missing_voter(f->picture, false));
     }
@@ -335,12 +342,13 @@ find_idle_standbys(const struct finder *f)
                                       failure[0] != 0 ? "; the last attempt failed: " : "",
                                       failure);
 
-        finding_advise(finding,
-                       failure[0] != 0
-                           ? "Fix the cause of that error. To see the complete error, run `hactl "
-                             "log --postgres`. Hawser tries to copy the data again automatically."
-                           : rule_to_do(st->rule),
-                       NULL);
+        finding_advise(
+            finding,
+            failure[0] != 0
+                ? named_text("Fix the cause of that error. To see the complete error, run `hactl "
+                             "log --postgres`. Hawser tries to copy the data again automatically.")
+                : rule_to_do(st->rule),
+            NULL);
         put_int(finding, "rule", st->rule);
         if (st->pg.clone_total_bytes != 0 && failure[0] == 0) {
             finding_set_planned(finding, LONG_WORK_S);
@@ -358,16 +366,17 @@ find_lagging_standbys(const struct finder *f)
         if (is_live_standby(f->picture, m) && m->status.pg.is_streaming && m->has_lag &&
             m->status.delay_ms == 0 && max_lag > 0 && m->replay_lag > max_lag &&
             !find_has_rule_of(f, m)) {
-            finding_advise(finding_add(f,
-                                       m->address,
-                                       "The standby %s is lagging: it has %llu MB of changes (WAL) "
-                                       "left to apply, which is more than the limit HA_MAX_LAG",
-                                       m->name,
-                                       (unsigned long long)(m->replay_lag >> 20)),
-                           "Watch the lag with `hactl status --watch`. If it shrinks, no action is "
+            finding_advise(
+                finding_add(f,
+                            m->address,
+                            "The standby %s is lagging: it has %llu MB of changes (WAL) "
+                            "left to apply, which is more than the limit HA_MAX_LAG",
+                            m->name,
+                            (unsigned long long)(m->replay_lag >> 20)),
+                named_text("Watch the lag with `hactl status --watch`. If it shrinks, no action is "
                            "needed. Otherwise, pause large imports, stop other heavy work on that "
-                           "machine (check with `top`), or give it a faster disk.",
-                           NULL);
+                           "machine (check with `top`), or give it a faster disk."),
+                NULL);
         }
     }
 }
@@ -387,8 +396,8 @@ find_unshared_outlooks(const struct finder *f)
                                        "%s has a warning about disk space or vacuum, but has not "
                                        "sent the details to this member",
                                        m->name),
-                           "To see the warning and what to do about it, run `hactl status`, or "
-                           "open the status page of that member.",
+                           named_text("To see the warning and what to do about it, run `hactl "
+                                      "status`, or open the status page of that member."),
                            NULL);
         }
     }
@@ -430,8 +439,8 @@ find_unprotected_commits(const struct finder *f)
                                       "with HA_SYNC_COUNT, so new data has fewer copies");
 
         finding_advise(finding,
-                       "Run `hactl status`. Start any standby that is unreachable, or follow the "
-                       "advice shown for it.",
+                       named_text("Run `hactl status`. Start any standby that is unreachable, or "
+                                  "follow the advice shown for it."),
                        NULL);
         finding_blame(finding, find_missing_voter(f->picture, true));
     }
@@ -463,8 +472,8 @@ find_unencrypted_backups(const struct finder *f)
                                    NULL,
                                    "The backups are not encrypted, so anyone with access to the "
                                    "backup storage can read all data"),
-                       "On a Swarm, run `deploy/hawser encrypt-backups`. The earlier backups stay "
-                       "restorable until they expire.",
+                       named_text("On a Swarm, run `deploy/hawser encrypt-backups`. The earlier "
+                                  "backups stay restorable until they expire."),
                        NULL);
     }
 }
@@ -502,11 +511,12 @@ find_unproven_backups(const struct finder *f)
                                       drill->text);
 
         finding_set_label(finding);
-        finding_advise(finding,
-                       "Enlarge that disk, or set HA_BACKUP_DRILL_DIR to a directory with more "
+        finding_advise(
+            finding,
+            named_text("Enlarge that disk, or set HA_BACKUP_DRILL_DIR to a directory with more "
                        "free space. Then repeat the test restore with `hactl backups drill`. To "
-                       "run it on a member with more disk space instead, add `--node NODE`.",
-                       NULL);
+                       "run it on a member with more disk space instead, add `--node NODE`."),
+            NULL);
     }
 }
 
@@ -524,11 +534,12 @@ find_unrestorable_apps(const struct finder *f)
                                       record.unrestorable);
 
         finding_set_label(finding);
-        finding_advise(finding,
-                       "To see the statements that failed, run `hactl log --postgres`, and search "
+        finding_advise(
+            finding,
+            named_text("To see the statements that failed, run `hactl log --postgres`, and search "
                        "for \"app restore\". Change or drop those objects in the live database. "
-                       "Then run `hactl backup` and `hactl backups drill`.",
-                       NULL);
+                       "Then run `hactl backup` and `hactl backups drill`."),
+            NULL);
     }
 }
 
@@ -547,9 +558,9 @@ find_dropped_wal(const struct finder *f)
                                     "changes (WAL) were discarded before they reached the backup "
                                     "storage, so you cannot restore to any time after %s",
                                     until),
-                       "Repair the backup storage (HA_BACKUP): start it, mount it, or free space "
-                       "on it. Hawser then takes a new backup automatically. To check on that "
-                       "backup, run `hactl backups`.",
+                       named_text("Repair the backup storage (HA_BACKUP): start it, mount it, or "
+                                  "free space on it. Hawser then takes a new backup automatically. "
+                                  "To check on that backup, run `hactl backups`."),
                        NULL);
     }
 }
@@ -588,7 +599,8 @@ find_missed_schedules(const struct finder *f)
             continue;
         }
         schedule_describe(f->picture, &s, text);
-        (void)snprintf(command, sizeof command, "hactl flush %s", schedule_action_name(s.action));
+        (void)snprintf(
+            command, sizeof command, UNNAMED("hactl flush %s"), schedule_action_name(s.action));
         json_t *finding = finding_add(f,
                                       NULL,
                                       "Missed: the scheduled %s did not happen: %s. Schedule it "
@@ -617,10 +629,11 @@ find_nobody_told(const struct finder *f)
                         NULL,
                         "Notifications are not configured, so Hawser cannot alert you when a "
                         "problem occurs"),
-            "If Prometheus already alerts you, ignore this note. Otherwise, write a URL such as "
-            "https://ntfy.sh/SECRET-TOPIC into a file, and set HA_NOTIFY_FILE to its path. On a "
-            "Swarm, store the URL in a Docker secret instead, and set NOTIFY_SECRET in hawser.env "
-            "to the name of that secret. Then deploy again, and run `hactl notify test`.",
+            named_text("If Prometheus already alerts you, ignore this note. Otherwise, write a URL "
+                       "such as https://ntfy.sh/SECRET-TOPIC into a file, and set HA_NOTIFY_FILE "
+                       "to its path. On a Swarm, store the URL in a Docker secret instead, and set "
+                       "NOTIFY_SECRET in hawser.env to the name of that secret. Then deploy again, "
+                       "and run `hactl notify test`."),
             NULL);
     }
     json_decref(told);

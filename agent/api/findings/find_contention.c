@@ -11,6 +11,7 @@
 #include "agent/api/api_json.h"
 #include "agent/api/findings/board.h"
 #include "agent/api/findings/finders.h"
+#include "base/command_name.h"
 #include "base/text.h"
 
 #define TEXT_MAX 1200
@@ -26,7 +27,7 @@ static void HA_PRINTF(2, 3) say(char text[TEXT_MAX], const char *fmt, ...)
     va_list args;
 
     va_start(args, fmt);
-    (void)vsnprintf(text + len, TEXT_MAX - len, fmt, args);
+    (void)vsnprintf(text + len, TEXT_MAX - len, named_format(fmt), args);
     va_end(args);
 }
 
@@ -65,10 +66,11 @@ say_client(char text[TEXT_MAX], const json_t *row)
     }
 }
 
+/* `program` is hactl, or the name that the reader runs. */
 static void
-say_activity_command(char text[TEXT_MAX], const char *name)
+say_activity_command(char text[TEXT_MAX], const char *program, const char *name)
 {
-    say(text, activity_is_plain(name) ? "hactl activity %s" : "hactl activity%.0s", name);
+    say(text, activity_is_plain(name) ? "%s activity %s" : "%s activity%.0s", program, name);
 }
 
 static void
@@ -159,15 +161,17 @@ add_limit(const struct finder *f, const json_t *limit)
         say(to_do,
             "To let the application connect now, close the idle connections, which rolls back "
             "their open transactions:");
-        say(command,
-            ACTIVITY_END_SESSIONS "%s = %lld AND state LIKE 'idle%%' AND state_change < now() - "
-                                  "interval '5 s'\"",
-            address,
-            is_role ? "usesysid" : "datid",
-            oid);
+        (void)snprintf(command,
+                       sizeof command,
+                       ACTIVITY_END_SESSIONS
+                       "%s = %lld AND state LIKE 'idle%%' AND state_change < now() - "
+                       "interval '5 s'\"",
+                       address,
+                       is_role ? "usesysid" : "datid",
+                       oid);
     } else {
         say(to_do, "To see what the connections are doing, run:");
-        say_activity_command(command, name);
+        say_activity_command(command, "hactl", name);
     }
     json_t *finding = finding_add(f, address, "%s", what);
 
@@ -228,7 +232,7 @@ say_head(char what[TEXT_MAX], char to_do[TEXT_MAX], const json_t *head)
         say(what, " ago");
     }
     say(to_do, "To see the statements, run `");
-    say_activity_command(to_do, get_text(head, "database"));
+    say_activity_command(to_do, command_name(), get_text(head, "database"));
     say(to_do,
         "`. %s end the process, which rolls back its transaction:",
         activity_is(head, "state", "active")

@@ -4,9 +4,11 @@
 #include <stdio.h>
 #include <sys/param.h>
 
+#include "agent/api/api_json.h"
 #include "agent/api/findings/board.h"
 #include "agent/api/findings/finders.h"
 #include "agent/core/io/server_fit.h"
+#include "base/command_name.h"
 #include "base/fit.h"
 
 #define OVERLAP_MS 120000
@@ -63,8 +65,7 @@ find_short_connections(const struct finder *f)
 
     (void)snprintf(command,
                    sizeof command,
-                   "%shactl settings set max_connections=%lu && hactl restart --pending",
-                   s->is_altered ? "hactl settings adopt && " : "",
+                   UNNAMED("hactl settings set max_connections=%lu"),
                    MAX(higher, n + s->reserved_connections));
     finding_advise(finding,
                    verdict == FIT_SHORT
@@ -72,7 +73,9 @@ find_short_connections(const struct finder *f)
                          "max_connections, which restarts PostgreSQL, by running:"
                        : "Lower default_pool_size in PGBOUNCER_CONF. Or raise max_connections, "
                          "which restarts PostgreSQL, by running:",
-                   command);
+                   s->is_altered ? "hactl settings adopt" : NULL);
+    add_command(finding, "command", command);
+    add_command(finding, "command", "hactl restart --pending");
     if (verdict == FIT_DOUBTFUL) {
         finding_set_note(finding,
                          "new connections, which are refused if clients fill PgBouncer's pools");
@@ -99,10 +102,11 @@ add_long_delays(const struct finder *f)
 
             finding_advise(
                 finding,
-                "The slot makes the primary keep the changes that this standby still needs. "
-                "Without it, Hawser might have to copy all data to the standby again. Raise "
-                "HA_SLOT_TTL to twice the delay with `hactl settings set "
-                "HA_SLOT_TTL=SECONDS`, or shorten the delay with `hactl tags set NODE delay=TIME`.",
+                named_text(
+                    "The slot makes the primary keep the changes that this standby still needs. "
+                    "Without it, Hawser might have to copy all data to the standby again. Raise "
+                    "HA_SLOT_TTL to twice the delay with `hactl settings set HA_SLOT_TTL=SECONDS`, "
+                    "or shorten the delay with `hactl tags set NODE delay=TIME`."),
                 NULL);
             finding_set_item(finding, "delay");
         }
@@ -131,10 +135,10 @@ find_misfit_settings(const struct finder *f)
                                       m->value,
                                       m->why);
 
-        (void)snprintf(command, sizeof command, "hactl settings list %s", m->name);
+        (void)snprintf(command, sizeof command, UNNAMED("hactl settings list %s"), m->name);
         finding_advise(finding,
-                       "Lower or remove that value where it is set, or override it with `hactl "
-                       "settings set NAME=VALUE`. To see where it is set, run:",
+                       named_text("Lower or remove that value where it is set, or override it with "
+                                  "`hactl settings set NAME=VALUE`. To see where it is set, run:"),
                        command);
         finding_set_item(finding, m->name);
     }

@@ -11,6 +11,7 @@
 #include "agent/api/findings/board.h"
 #include "agent/api/findings/finders.h"
 #include "agent/api/findings/findings.h"
+#include "base/command_name.h"
 
 #define CANARY_DOUBT_MS 7000
 #define PCP_PATIENCE_MS 10000 /* after a primary has opened */
@@ -129,19 +130,21 @@ advise_on_gateways(json_t *finding, bool has_vanished)
     if (has_vanished) {
         finding_advise(
             finding,
-            "Start the gateway or its machine. On a Swarm, `deploy/hawser status` shows "
-            "why the gateway is not running. With Compose, run `docker compose up -d`. "
-            "On Debian, start the service hawser-pgpool or hawser-pgbouncer. If the "
-            "gateway is running, let it reach port 8008 (HA_HTTP_PORT) on the members. Only if "
-            "you have removed the gateway permanently, clear this warning with:",
+            named_text(
+                "Start the gateway or its machine. On a Swarm, `deploy/hawser status` shows why "
+                "the gateway is not running. With Compose, run `docker compose up -d`. On Debian, "
+                "start the service hawser-pgpool or hawser-pgbouncer. If the gateway is running, "
+                "let it reach port 8008 (HA_HTTP_PORT) on the members. Only if you have removed "
+                "the gateway permanently, clear this warning with:"),
             "hactl gateway forget");
     } else {
         finding_advise(
             finding,
-            "Check that the gateway's machine can reach PostgreSQL's port on the primary. For the "
-            "complete error, read the gateway's log: run `deploy/hawser logs pgpool` on a Swarm, "
-            "`docker compose logs pgpool` with Compose, or `journalctl -u hawser-pgpool` on "
-            "Debian. For PgBouncer, replace pgpool with pgbouncer.",
+            named_text(
+                "Check that the gateway's machine can reach PostgreSQL's port on the primary. For "
+                "the complete error, read the gateway's log: run `deploy/hawser logs pgpool` on a "
+                "Swarm, `docker compose logs pgpool` with Compose, or `journalctl -u "
+                "hawser-pgpool` on Debian. For PgBouncer, replace pgpool with pgbouncer."),
             NULL);
     }
 }
@@ -190,11 +193,12 @@ find_no_gateway(const struct finder *f)
                         g->address,
                         g->why);
 
-        finding_advise(finding,
-                       "Start the gateways. On a Swarm, `deploy/hawser status` shows why they are "
+        finding_advise(
+            finding,
+            named_text("Start the gateways. On a Swarm, `deploy/hawser status` shows why they are "
                        "not running. If they are running, correct their addresses in the members' "
-                       "setting PGPOOL_HOSTS. To check the gateways, run:",
-                       "hactl gateway");
+                       "setting PGPOOL_HOSTS. To check the gateways, run:"),
+            "hactl gateway");
         finding_set_item(finding, gateway_kind_title(GATEWAY_KIND_PGPOOL));
         finding_set_own(f, finding);
     }
@@ -387,13 +391,14 @@ find_one_gateway(const struct finder *f)
     const struct core *core = f->picture->core;
 
     if (count_serving_by_pcp(core) == 1 && f->picture->n > 1) {
-        json_t *finding = finding_add(f,
-                                      NULL,
-                                      "Only one Pgpool-II gateway is working, so its clients "
-                                      "cannot connect if its machine fails. %s",
-                                      core->gateways.n > 1
-                                          ? "To see why the others do not work, run: hactl gateway"
-                                          : "Start another gateway, or raise PGPOOL_REPLICAS");
+        json_t *finding =
+            finding_add(f,
+                        NULL,
+                        "Only one Pgpool-II gateway is working, so its clients "
+                        "cannot connect if its machine fails. %s",
+                        core->gateways.n > 1
+                            ? named_text("To see why the others do not work, run: hactl gateway")
+                            : "Start another gateway, or raise PGPOOL_REPLICAS");
 
         finding_advise(finding, NULL, "hactl gateway");
         finding_blame(finding, find_missing_voter(f->picture, false));
@@ -436,8 +441,9 @@ find_all_gateways_full(const struct finder *f)
                     "open new ones%s",
                     n_sessions,
                     who),
-        "Restart the application that uses the most connections, and give its role a limit, for "
-        "example with `hactl query -c \"ALTER ROLE NAME CONNECTION LIMIT 20\"`. " FULL_TO_DO,
+        named_text("Restart the application that uses the most connections, and give its role a "
+                   "limit, for example with `hactl query -c \"ALTER ROLE NAME CONNECTION LIMIT "
+                   "20\"`. " FULL_TO_DO),
         NULL);
 }
 
@@ -513,12 +519,12 @@ find_interpreting_gateways(const struct finder *f)
 
     for (const struct gateway_view *g = all->at; g < all->at + all->n; g++) {
         if (g->has_view && g->view.is_interpreting) {
-            finding_advise(
-                add_about(f, g, " " GATEWAY_INTERPRETING_WARNING),
-                "If the gateway is older than Hawser 0.4.0, update it. Otherwise, its log shows "
-                "the setting that causes this (on a Swarm, run `deploy/hawser logs pgpool`). "
-                "Remove that setting from hawser.env or compose.yml, and deploy again.",
-                NULL);
+            finding_advise(add_about(f, g, " " GATEWAY_INTERPRETING_WARNING),
+                           named_text("If the gateway is older than Hawser 0.4.0, update it. "
+                                      "Otherwise, its log shows the setting that causes this (on a "
+                                      "Swarm, run `deploy/hawser logs pgpool`). Remove that "
+                                      "setting from hawser.env or compose.yml, and deploy again."),
+                           NULL);
         }
     }
 }

@@ -7,6 +7,7 @@
 #include "agent/api/findings/board.h"
 #include "agent/api/findings/finders.h"
 #include "agent/core/io/outlook.h"
+#include "base/command_name.h"
 
 #define CONNECTIONS_PERCENT 80
 #define CLOCKS_APART_MS 5000
@@ -31,9 +32,9 @@ find_few_connections(const struct finder *f)
         (unsigned long long)s->max_connections);
 
     finding_advise(finding,
-                   "Make the applications' connection pools smaller, or raise the limit with "
-                   "`hactl settings set max_connections=N` and `hactl restart --pending`. To see "
-                   "who is using the connections, run:",
+                   named_text("Make the applications' connection pools smaller, or raise the limit "
+                              "with `hactl settings set max_connections=N` and `hactl restart "
+                              "--pending`. To see who is using the connections, run:"),
                    "hactl query -c \"SELECT usename, datname, pg_catalog.count(*) "
                    "FROM pg_catalog.pg_stat_activity GROUP BY 1, 2\" --pinned");
 }
@@ -91,11 +92,12 @@ find_weakened_policy(const struct finder *f)
                     "A configuration change has reduced the protection of the cluster: %s",
                     board->weakened);
 
-    finding_advise(finding,
-                   "If you intended this, no action is needed. Otherwise, restore the previous "
+    finding_advise(
+        finding,
+        named_text("If you intended this, no action is needed. Otherwise, restore the previous "
                    "value in hawser.env and deploy again, or use `hactl settings set` if the value "
-                   "was changed that way. To see when it changed, run:",
-                   "hactl events");
+                   "was changed that way. To see when it changed, run:"),
+        "hactl events");
     (void)snprintf(item, sizeof item, "%lld", (long long)board->weakened_at.ms);
     finding_set_item(finding, item);
 }

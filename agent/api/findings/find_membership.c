@@ -11,10 +11,12 @@
 #include "agent/core/membership/other_cluster.h"
 #include "agent/core/membership/rules_double.h"
 #include "agent/core/membership/succession.h"
+#include "base/command_name.h"
+#include "base/text.h"
 #include "store/state/admission.h"
 #include "store/state/voters.h"
 
-#define WORDS_MAX 512
+#define WORDS_MAX (512 + 2 * COMMAND_NAME_MAX)
 #define IMPOSTOR_RECENT_MS 5000
 
 /* A step of a change of members. `to_do` is "" for a step that ends by itself. */
@@ -31,17 +33,16 @@ static void HA_PRINTF(4, 5) add(const struct finder *f,
     va_list args;
 
     va_start(args, fmt);
-    (void)vsnprintf(what, sizeof what, fmt, args);
+    (void)vsnprintf(what, sizeof what, named_format(fmt), args);
     va_end(args);
-    (void)snprintf(
-        whole,
-        sizeof whole,
-        "%s To cancel the change, %s",
-        s->is_paused
-            ? "The cluster is paused, so this change continues only after you run `hactl resume`."
-            : to_do,
-        s->is_listed && s->job_listed == 0 ? "run: hactl members cancel"
-                                           : "deploy the previous list of members.");
+    (void)snprintf(whole,
+                   sizeof whole,
+                   "%s To cancel the change, %s",
+                   s->is_paused ? named_text("The cluster is paused, so this change continues only "
+                                             "after you run `hactl resume`.")
+                                : to_do,
+                   s->is_listed && s->job_listed == 0 ? named_text("run: hactl members cancel")
+                                                      : "deploy the previous list of members.");
     finding_advise(
         finding_warn(f, address, RULE_NONE, "%s", what), to_do[0] != 0 ? whole : NULL, NULL);
 }
@@ -69,7 +70,8 @@ add_learner(const struct finder *f, const struct picture_member *m)
     }
     add(f,
         m->address,
-        "Keep this member running, and wait. To see the progress, run `hactl status --watch`.",
+        named_text(
+            "Keep this member running, and wait. To see the progress, run `hactl status --watch`."),
         "this member is joining, and will count toward the majority when it has caught up with the "
         "primary%s",
         how);
@@ -200,12 +202,13 @@ find_expelled(const struct finder *f)
                                            "this member was expelled with `hactl expel` and cannot "
                                            "rejoin, but it is still in the list of members");
 
-            finding_advise(finding,
-                           "An administrator blocked this machine as untrusted. Reinstall the "
+            finding_advise(
+                finding,
+                named_text("An administrator blocked this machine as untrusted. Reinstall the "
                            "machine, and replace every secret (on a Swarm, run `deploy/hawser "
                            "rotate NAME`; --help lists the names). Then either run `hactl readmit` "
-                           "with its address, or remove it from REPLICAS_IP and deploy again.",
-                           NULL);
+                           "with its address, or remove it from REPLICAS_IP and deploy again."),
+                NULL);
         }
     }
 }
@@ -255,9 +258,9 @@ find_missing_members(const struct finder *f)
         if (picture_member_at(f->picture, address) == NULL && admission_wants(s, address)) {
             add(f,
                 address,
-                "Start the Hawser agent on that machine, and read its log: run `deploy/hawser "
-                "logs` on a Swarm, `docker compose logs` with Compose, or `journalctl -u "
-                "hawser-agent` on Debian.",
+                named_text("Start the Hawser agent on that machine, and read its log: run "
+                           "`deploy/hawser logs` on a Swarm, `docker compose logs` with Compose, "
+                           "or `journalctl -u hawser-agent` on Debian."),
                 "this machine is in the list of members, but has not joined the cluster yet");
         }
     }
@@ -337,12 +340,16 @@ warn_of_lost_state(const struct finder *f, const struct picture_member *m)
 {
     const struct picture *p = f->picture;
     const struct state *s = &p->core->state;
-    char to_do[WORDS_MAX] =
-        "Start the other members. Only if most of the members are permanently lost, use `hactl "
-        "recover`, which loses any commits that exist only on the lost members.";
+    char to_do[WORDS_MAX];
 
+    (void)text_copy(
+        to_do,
+        sizeof to_do,
+        named_text(
+            "Start the other members. Only if most of the members are permanently lost, use "
+            "`hactl recover`, which loses any commits that exist only on the lost members."));
     if (state_count_voters(s) <= 2) {
-        (void)snprintf(
+        named_snprintf(
             to_do,
             sizeof to_do,
             m->id == s->holder

@@ -9,6 +9,7 @@
 #include "agent/api/api_json.h"
 #include "agent/api/findings/finders.h"
 #include "agent/core/io/outlook.h"
+#include "base/command_name.h"
 #include "base/reserve.h"
 
 #define SENTENCES_MAX 1200
@@ -68,7 +69,7 @@ static void HA_PRINTF(2, 3) say(char text[SENTENCES_MAX], const char *fmt, ...)
     va_list args;
 
     va_start(args, fmt);
-    (void)vsnprintf(text + len, SENTENCES_MAX - len, fmt, args);
+    (void)vsnprintf(text + len, SENTENCES_MAX - len, named_format(fmt), args);
     va_end(args);
 }
 
@@ -80,7 +81,7 @@ finish(const struct finder *f, struct draft *w, const char *item)
 
     /* The database's owner also chooses the role and the time limits of each session there. */
     if (w->command[0] != 0) {
-        say(w->command, " --pinned");
+        (void)snprintf(w->command, sizeof w->command, UNNAMED(" --pinned"));
         say(w->to_do, " `%s`", w->command);
     }
     finding_advise(finding, w->to_do, w->command);
@@ -134,7 +135,10 @@ advise_on_slot(struct draft *w, const char *name, bool is_active)
     say(w->to_do,
         "Start the program that reads the slot, such as a subscriber or Debezium. If you no longer "
         "need the slot's changes, drop the slot:");
-    say(w->command, "hactl query -c \"SELECT pg_catalog.pg_drop_replication_slot('%s')\"", name);
+    (void)snprintf(w->command,
+                   sizeof w->command,
+                   UNNAMED("hactl query -c \"SELECT pg_catalog.pg_drop_replication_slot('%s')\""),
+                   name);
 }
 
 static void
@@ -145,11 +149,17 @@ name_prepared(struct draft *w, const struct outlook_holder *h)
     if (h->name[0] != 0 && h->database[0] != 0) {
         say(w->to_do,
             "If you are sure that it was not committed in any other system, roll it back:");
-        say(w->command, "hactl query -d %s -c \"ROLLBACK PREPARED '%s'\"", h->database, h->name);
+        (void)snprintf(w->command,
+                       sizeof w->command,
+                       UNNAMED("hactl query -d %s -c \"ROLLBACK PREPARED '%s'\""),
+                       h->database,
+                       h->name);
     } else {
         say(w->to_do,
             "To finish it yourself with COMMIT PREPARED or ROLLBACK PREPARED, look up its name:");
-        say(w->command, "hactl query -c \"TABLE pg_catalog.pg_prepared_xacts\"");
+        (void)snprintf(w->command,
+                       sizeof w->command,
+                       UNNAMED("hactl query -c \"TABLE pg_catalog.pg_prepared_xacts\""));
     }
 }
 
@@ -161,12 +171,14 @@ name_session(struct draft *w, const struct outlook_holder *h, const char *addres
     say(w->to_do,
         "Wait until the session's transaction finishes. Or end the session, which rolls the "
         "transaction back:");
-    say(w->command,
-        "hactl query -m %s -c \"" PINNED "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
-        "WHERE pid = %s AND '%" PRIu64 "' IN (backend_xid, backend_xmin)\"",
-        address,
-        h->name,
-        h->xid);
+    (void)snprintf(w->command,
+                   sizeof w->command,
+                   UNNAMED("hactl query -m %s -c \"" PINNED
+                           "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
+                           "WHERE pid = %s AND '%" PRIu64 "' IN (backend_xid, backend_xmin)\""),
+                   address,
+                   h->name,
+                   h->xid);
 }
 
 /* A member's slot and application_name are "hawser_" and its address, with underscores. */
@@ -198,9 +210,12 @@ name_standby(struct draft *w, const struct outlook_holder *h, const struct pictu
         h->is_active ? "End the oldest transaction on that standby." : "Start that standby.");
     if (m != NULL && h->is_active) {
         say(w->to_do, " To find that transaction, run:");
-        say(w->command,
-            "hactl query -m %s -c \"SELECT pid, xact_start FROM pg_catalog.pg_stat_activity "
-            "WHERE backend_xmin IS NOT NULL ORDER BY 2\"",
+        (void)snprintf(
+            w->command,
+            sizeof w->command,
+            UNNAMED(
+                "hactl query -m %s -c \"SELECT pid, xact_start FROM pg_catalog.pg_stat_activity "
+                "WHERE backend_xmin IS NOT NULL ORDER BY 2\""),
             m->address);
     }
 }
@@ -259,7 +274,8 @@ add_counter(const struct finder *f, const char *noun, const struct outlook_count
         "end that first. Then vacuum the database with the oldest IDs%s",
         c->database[0] != 0 ? ":" : ".");
     if (c->database[0] != 0) {
-        say(w->command, "hactl query -d %s -c VACUUM", c->database);
+        (void)snprintf(
+            w->command, sizeof w->command, UNNAMED("hactl query -d %s -c VACUUM"), c->database);
     }
     finish_of_server(f, w, NULL);
 }
@@ -348,11 +364,12 @@ find_failing_repository(const struct finder *f)
     put_u64(finding_facts(finding), "full_in_s", left_s);
     finding_advise(
         finding,
-        "Repair the backup storage (HA_BACKUP): start it, mount it, or correct its permissions. "
-        "Archiving then catches up automatically. If the storage is full, enlarge it, or lower "
-        "HA_BACKUP_KEEP and run `hactl backup`. If the database disks would fill up first, `hactl "
-        "backups drop-wal --force` discards the WAL that is not archived yet. You then cannot "
-        "restore to any time between the failure and the next backup.",
+        named_text(
+            "Repair the backup storage (HA_BACKUP): start it, mount it, or correct its "
+            "permissions. Archiving then catches up automatically. If the storage is full, enlarge "
+            "it, or lower HA_BACKUP_KEEP and run `hactl backup`. If the database disks would fill "
+            "up first, `hactl backups drop-wal --force` discards the WAL that is not archived yet. "
+            "You then cannot restore to any time between the failure and the next backup."),
         NULL);
 }
 
@@ -378,7 +395,9 @@ find_unarchived_wal(const struct finder *f)
         "reachable and has free space. To see any errors, run `hactl log --postgres`. Archiving "
         "catches up automatically when the storage works. Never delete files in pg_wal. To see the "
         "last success and failure, run:");
-    say(w->command, "hactl query -c \"TABLE pg_catalog.pg_stat_archiver\"");
+    (void)snprintf(w->command,
+                   sizeof w->command,
+                   UNNAMED("hactl query -c \"TABLE pg_catalog.pg_stat_archiver\""));
     finish_of_server(f, w, NULL);
 }
 

@@ -7,6 +7,7 @@
 #include "agent/api/api_json.h"
 #include "agent/api/findings/board.h"
 #include "agent/api/findings/finders.h"
+#include "base/command_name.h"
 #include "store/document/document.h"
 #include "trust/secrets/secrets.h"
 
@@ -104,9 +105,9 @@ find_site_lag(const struct finder *f)
                         (unsigned long long)((core->site.primary_lsn - core->pg.lsn) >> 20));
 
         finding_advise(finding,
-                       "Watch the lag with `hactl status --watch`. If it shrinks, no action is "
-                       "needed. Otherwise, pause large imports at the other site, or increase the "
-                       "network bandwidth between the sites.",
+                       named_text("Watch the lag with `hactl status --watch`. If it shrinks, no "
+                                  "action is needed. Otherwise, pause large imports at the other "
+                                  "site, or increase the network bandwidth between the sites."),
                        NULL);
     }
 }
@@ -191,7 +192,8 @@ find_open_backups(const struct finder *f)
     char command[128];
 
     if (time != NULL) {
-        (void)snprintf(command, sizeof command, "hactl backups close --node %s", address_of(f));
+        (void)snprintf(
+            command, sizeof command, UNNAMED("hactl backups close --node %s"), address_of(f));
         finding_advise(
             finding_add(f,
                         address_of(f),
@@ -240,17 +242,18 @@ find_rotation(const struct finder *f)
         }
     }
     if (names[0] != 0) {
-        finding_advise(finding_add(f,
-                                   address_of(f),
-                                   "Secrets: a rotation is unfinished, so %s accepts both the old "
-                                   "and the new value of:%s",
-                                   name_of(f),
-                                   names),
-                       "Finish the rotation. On a Swarm, run `deploy/hawser rotate NAME` again "
+        finding_advise(
+            finding_add(f,
+                        address_of(f),
+                        "Secrets: a rotation is unfinished, so %s accepts both the old "
+                        "and the new value of:%s",
+                        name_of(f),
+                        names),
+            named_text("Finish the rotation. On a Swarm, run `deploy/hawser rotate NAME` again "
                        "with the name of that secret. Without Swarm, wait until all members and "
                        "gateways use the new secret. Then, on each member, remove the secret's "
-                       "file that ends in .other, and send the signal SIGHUP to the agent.",
-                       NULL);
+                       "file that ends in .other, and send the signal SIGHUP to the agent."),
+            NULL);
     }
 }
 
@@ -262,11 +265,12 @@ find_failing_hook(const struct finder *f)
     if (problem != NULL) {
         json_t *finding = finding_add(f, address_of(f), "Hook on %s: %s", name_of(f), problem);
 
-        finding_advise(finding,
-                       "To see the output, run `hactl log --postgres`. Fix your script in the "
+        finding_advise(
+            finding,
+            named_text("To see the output, run `hactl log --postgres`. Fix your script in the "
                        "directory HA_HOOKS or, for the webhook, the server at HA_WEBHOOK_URL. This "
-                       "warning ends when the next event is handled successfully.",
-                       NULL);
+                       "warning ends when the next event is handled successfully."),
+            NULL);
     }
 }
 

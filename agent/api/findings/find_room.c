@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "agent/api/findings/finders.h"
+#include "base/command_name.h"
 #include "store/state/reign_cause.h"
 
 #define ORPHANS_LEAST (16U << 20)
@@ -143,10 +144,10 @@ find_unknown_room(const struct finder *f)
                             st->is_room_unknown ? "its file system does not report the free space"
                                                 : "Hawser's module ha_fence cannot monitor writes "
                                                   "in this build of PostgreSQL"),
-                "Store the data on a local file system such as ext4 or XFS (check with `df -T`), "
-                "and use the PostgreSQL from Hawser's image or from Debian. Or monitor the free "
-                "space yourself, and turn this protection off with `hactl settings set "
-                "HA_STATEMENT_RESERVE=off`.",
+                named_text("Store the data on a local file system such as ext4 or XFS (check with "
+                           "`df -T`), and use the PostgreSQL from Hawser's image or from Debian. "
+                           "Or monitor the free space yourself, and turn this protection off with "
+                           "`hactl settings set HA_STATEMENT_RESERVE=off`."),
                 NULL);
         }
     }
@@ -189,7 +190,7 @@ find_full_standbys(const struct finder *f)
         char command[HA_NAME_MAX + 32];
 
         if (m->is_fresh && st->pg.room.is_full && st->rule == RULE_STANDBY_DOES_NOT_START) {
-            (void)snprintf(command, sizeof command, "hactl reinit %s --wait", m->name);
+            (void)snprintf(command, sizeof command, UNNAMED("hactl reinit %s --wait"), m->name);
             finding_advise(
                 finding_add(f,
                             m->address,
@@ -215,9 +216,9 @@ find_ending_servers(const struct finder *f)
                             "PostgreSQL on %s keeps exiting soon after it starts: FATAL: %s",
                             m->name,
                             m->status.pg.keeps_ending),
-                "Fix the cause of that error. To see the details, run `hactl log --postgres`. If "
-                "the server is a standby with damaged files, `hactl reinit NODE` replaces its data "
-                "with a new copy from the primary.",
+                named_text("Fix the cause of that error. To see the details, run `hactl log "
+                           "--postgres`. If the server is a standby with damaged files, `hactl "
+                           "reinit NODE` replaces its data with a new copy from the primary."),
                 NULL);
         }
     }

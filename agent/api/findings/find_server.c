@@ -9,9 +9,10 @@
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/replication/sound.h"
 #include "agent/core/view/damage.h"
+#include "base/command_name.h"
 #include "base/level.h"
 
-#define WORDS_MAX 400
+#define WORDS_MAX (400 + COMMAND_NAME_MAX)
 
 void
 find_sick_servers(const struct finder *f)
@@ -29,9 +30,10 @@ find_sick_servers(const struct finder *f)
                 finding,
                 is_low ? "Free space on that machine's disk, or enlarge it. Never delete files in "
                          "PostgreSQL's data directory manually."
-                       : "If PostgreSQL hangs, run `hactl restart NODE`. Otherwise, check the data "
-                         "disk of that machine: enlarge it if it is full (`df -h`), mount it if it "
-                         "is missing, or replace it if `dmesg` shows errors.",
+                       : named_text(
+                             "If PostgreSQL hangs, run `hactl restart NODE`. Otherwise, check the "
+                             "data disk of that machine: enlarge it if it is full (`df -h`), mount "
+                             "it if it is missing, or replace it if `dmesg` shows errors."),
                 NULL);
             finding_blame(finding, is_low ? FINDING_CLUSTER : NULL);
         }
@@ -54,10 +56,11 @@ find_stuck_processes(const struct finder *f)
             finding_set_title(finding, "Stuck");
             finding_advise(
                 finding,
-                "To find the process, look for the line `stuck_process` in `hactl log`. If its "
-                "state is T (stopped), run `kill -CONT PID` in that member's container, or on "
-                "Debian on its machine. Otherwise, check that machine for disk errors (`dmesg`), "
-                "and restart the machine if the problem continues.",
+                named_text(
+                    "To find the process, look for the line `stuck_process` in `hactl log`. If its "
+                    "state is T (stopped), run `kill -CONT PID` in that member's container, or on "
+                    "Debian on its machine. Otherwise, check that machine for disk errors "
+                    "(`dmesg`), and restart the machine if the problem continues."),
                 NULL);
         }
         if (m->is_fresh && m->status.rule == RULE_KILL_HANGS) {
@@ -157,7 +160,7 @@ say_healing(const struct picture_member *m, char out[WORDS_MAX])
     } else if (phase == HEAL_COPIES) {
         (void)snprintf(out, WORDS_MAX, "Hawser is replacing the data with a new copy");
     } else {
-        (void)snprintf(
+        named_snprintf(
             out,
             WORDS_MAX,
             "%srun: hactl reinit %s",
@@ -185,12 +188,12 @@ alert_of_damage(const struct finder *f, const struct picture_member *m)
     if (head != NULL && !damage_is_known(&head->status.pg)) {
         say_healing(m, repair);
     } else if (head == m && to != NULL && damage_is_healed(p->core)) {
-        (void)snprintf(repair,
+        named_snprintf(repair,
                        sizeof repair,
                        "To move the primary to a member with intact data, run: hactl switchover %s",
                        to->name[0] != 0 ? to->name : to->address);
     } else if (head == m && to != NULL) {
-        (void)snprintf(
+        named_snprintf(
             repair,
             sizeof repair,
             "To repair this, first run `hactl switchover %s`, and then run: hactl reinit %s",
@@ -318,10 +321,11 @@ find_foreign_data(const struct finder *f)
 
             finding_advise(
                 finding,
-                "If `hactl explain NODE` shows that the member is already copying this cluster's "
-                "data, wait. If the wrong volume is mounted, mount the right one. Otherwise, stop "
-                "the agent, move its data directory (PGDATA) to a safe place, and start the agent "
-                "again. It then copies this cluster's data.",
+                named_text(
+                    "If `hactl explain NODE` shows that the member is already copying this "
+                    "cluster's data, wait. If the wrong volume is mounted, mount the right one. "
+                    "Otherwise, stop the agent, move its data directory (PGDATA) to a safe place, "
+                    "and start the agent again. It then copies this cluster's data."),
                 NULL);
         }
     }
@@ -344,8 +348,9 @@ find_late_renewal(const struct finder *f)
 
         finding_advise(
             finding,
-            "If this is rare, no action is needed. If the warning stays, run `hactl settings set "
-            "HA_SHORT_LEASE_MS=N`, where N is four times the delay in this warning.",
+            named_text(
+                "If this is rare, no action is needed. If the warning stays, run `hactl settings "
+                "set HA_SHORT_LEASE_MS=N`, where N is four times the delay in this warning."),
             NULL);
     }
 }
@@ -364,11 +369,12 @@ find_many_failovers(const struct finder *f)
                                        short_lease_count_failovers(core),
                                        SHORT_LEASE_CALM_MINUTES);
 
-        finding_advise(finding,
-                       "To see when the failovers happened, run `hactl history`. Check for packet "
+        finding_advise(
+            finding,
+            named_text("To see when the failovers happened, run `hactl history`. Check for packet "
                        "loss between the machines (`ping`), and for paused virtual machines. To "
                        "tolerate short interruptions, at the cost of slower failovers, run `hactl "
-                       "settings set HA_SHORT_LEASE_MS=0`.",
-                       NULL);
+                       "settings set HA_SHORT_LEASE_MS=0`."),
+            NULL);
     }
 }

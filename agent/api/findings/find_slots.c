@@ -2,6 +2,7 @@
  * The findings about logical replication slots that a change of the primary would lose.
  */
 #include "agent/api/findings/finders.h"
+#include "base/command_name.h"
 
 #define FAILOVER_SLOTS_SINCE 17 /* major version */
 
@@ -56,13 +57,14 @@ find_slots_at_risk(const struct finder *f)
     if (p->leader->status.pg.version < FAILOVER_SLOTS_SINCE) {
         finding_advise(
             finding,
-            "A slot keeps changes for a program that reads them, such as Debezium. If you no "
-            "longer use that program, run `SELECT pg_catalog.pg_drop_replication_slot('NAME')`. If "
-            "the program can copy all data again after a reboot, no action is needed. Otherwise, "
-            "upgrade to PostgreSQL 17 or later with `hawser upgrade`, and create the slots again "
-            "with the option `failover`. Until then, `hactl settings set HA_FAILOVER=declared` "
-            "keeps the slots during a reboot of up to two minutes, but turns off automatic "
-            "failover.",
+            named_text(
+                "A slot keeps changes for a program that reads them, such as Debezium. If you no "
+                "longer use that program, run `SELECT "
+                "pg_catalog.pg_drop_replication_slot('NAME')`. If the program can copy all data "
+                "again after a reboot, no action is needed. Otherwise, upgrade to PostgreSQL 17 or "
+                "later with `hawser upgrade`, and create the slots again with the option "
+                "`failover`. Until then, `hactl settings set HA_FAILOVER=declared` keeps the slots "
+                "during a reboot of up to two minutes, but turns off automatic failover."),
             NULL);
         return;
     }
@@ -103,11 +105,12 @@ find_uncopied_slots(const struct finder *f)
                                       names);
 
         finding_set_label(finding);
-        finding_advise(finding,
-                       "A slot records how far a program, such as Debezium, has read the "
+        finding_advise(
+            finding,
+            named_text("A slot records how far a program, such as Debezium, has read the "
                        "database's changes. The standbys can copy the slot only after that program "
-                       "has read new changes, so check that it is running. Also check that "
-                       "`hactl settings list hot_standby_feedback` does not show `off`.",
-                       NULL);
+                       "has read new changes, so check that it is running. Also check that `hactl "
+                       "settings list hot_standby_feedback` does not show `off`."),
+            NULL);
     }
 }

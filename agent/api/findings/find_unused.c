@@ -5,30 +5,35 @@
 
 #include "agent/api/findings/finders.h"
 #include "agent/core/io/outlook.h"
+#include "base/command_name.h"
+#include "base/quote.h"
 
 static void
 advise(json_t *finding, const struct outlook_unused *database)
 {
-    char command[OUTLOOK_NAME_MAX + 64];
-    char to_do[sizeof command + 128];
-    bool can_be_pasted = true;
+    char words[sizeof(struct quoted) + 64] = "app restore NAME --finish";
+    char text[sizeof words + COMMAND_NAME_MAX + 64];
 
     if (database->application[0] != '\0') {
+        (void)snprintf(words,
+                       sizeof words,
+                       "app restore %s --finish",
+                       quote_shell(database->application).text);
+    } else if (!database->is_kept) {
         (void)snprintf(
-            command, sizeof command, "hactl app restore %s --finish", database->application);
-    } else if (database->is_kept) {
-        (void)snprintf(command, sizeof command, "hactl app restore NAME --finish");
-        can_be_pasted = false;
-    } else {
-        (void)snprintf(
-            command, sizeof command, "hactl query --pinned -c 'DROP DATABASE %s'", database->name);
+            text, sizeof text, "DROP DATABASE %s", quote_identifier(database->name).text);
+        (void)snprintf(words, sizeof words, "query --pinned -c %s", quote_shell(text).text);
     }
-    (void)snprintf(to_do,
-                   sizeof to_do,
-                   "%s, run: %s",
+    named_snprintf(text,
+                   sizeof text,
+                   "%s, run: hactl %s",
                    database->is_kept ? "To drop it when you no longer need its data" : "To drop it",
-                   command);
-    finding_advise(finding, to_do, can_be_pasted ? command : NULL);
+                   words);
+    finding_advise(finding, text, NULL);
+    if (database->application[0] != '\0' || !database->is_kept) {
+        (void)snprintf(text, sizeof text, UNNAMED("hactl %s"), words);
+        finding_advise(finding, NULL, text);
+    }
 }
 
 void

@@ -7,6 +7,7 @@
 
 #include "agent/api/api_json.h"
 #include "agent/api/status/api_advice.h"
+#include "base/command_name.h"
 #include "base/text.h"
 
 #define TEXT_MAX 1600
@@ -54,7 +55,7 @@ finding_add(const struct finder *f, const char *address, const char *fmt, ...)
     put_text_or_null(o, "subject", m != NULL ? m->name : address);
     put_text_or_null(o, "address", address);
     va_start(args, fmt);
-    REQUIRE(vasprintf(&line, fmt, args) >= 0, "there is memory");
+    REQUIRE(vasprintf(&line, named_format(fmt), args) >= 0, "there is memory");
     va_end(args);
     (void)json_object_set_new(o, "text", lenient_string(line));
     free(line);
@@ -93,7 +94,7 @@ finding_warn(const struct finder *f, const char *address, uint16_t rule, const c
     va_list args;
 
     va_start(args, fmt);
-    REQUIRE(vasprintf(&what, fmt, args) >= 0, "there is memory");
+    REQUIRE(vasprintf(&what, named_format(fmt), args) >= 0, "there is memory");
     va_end(args);
     api_put_cause(facts, "what", f->picture, what);
     free(what);
@@ -139,7 +140,9 @@ finding_advise(json_t *finding, const char *to_do, const char *command)
         put_text(finding, "do", to_do);
     }
     if (command != NULL && command[0] != 0) {
-        put_text(finding, "command", command);
+        (void)json_object_del(finding, "command");
+        (void)json_object_del(finding, "shown_command");
+        add_command(finding, "command", command);
     }
 }
 

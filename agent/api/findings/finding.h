@@ -44,7 +44,8 @@ json_t *finding_facts(const json_t *finding);
 
 void finding_set_rule(json_t *finding, uint16_t rule);
 
-/* What to do, and the command to paste. Either may be NULL. */
+/* What to do, and the command to paste. Either may be NULL. The caller names `to_do`, but not the
+ * command, which is a single one as for add_command(). */
 void finding_advise(json_t *finding, const char *to_do, const char *command);
 
 /* Tells apart the findings of one kind and one member, such as those of two slots. */

@@ -94,6 +94,7 @@ take_from_live(const struct picture *p, const struct picture_member *m, json_t *
     /* Only Raft's leader knows every reason why nobody is appointed. */
     if (is_raft_leader && kind != NULL && kind->problem == PROBLEM_NO_PRIMARY) {
         (void)json_object_del(ours, "command");
+        (void)json_object_del(ours, "shown_command");
         (void)json_object_update(ours, said);
     }
 }

@@ -8,6 +8,7 @@
 #include "agent/api/findings/board.h"
 #include "agent/api/findings/findings.h"
 #include "agent/api/findings/receivers.h"
+#include "base/command_name.h"
 #include "store/state/sync.h"
 
 /* What of the list decides. */
@@ -23,7 +24,7 @@ static void HA_PRINTF(3, 4) say(json_t *o, const char *key, const char *fmt, ...
     va_list args;
 
     va_start(args, fmt);
-    (void)json_object_set_new(o, key, json_vsprintf(fmt, args));
+    (void)json_object_set_new(o, key, json_vsprintf(named_format(fmt), args));
     va_end(args);
 }
 

@@ -408,7 +408,7 @@ check_rest(struct translation *t, const char *prefix, json_t *object)
         (void)snprintf(key, sizeof key, "%s%s", prefix, name);
         for (size_t i = 0; i < HA_COUNT_OF(PATRONI_FIXED); i++) {
             if (strcmp(PATRONI_FIXED[i].key, key) == 0) {
-                why = PATRONI_FIXED[i].why;
+                why = named_text(PATRONI_FIXED[i].why);
                 passes |= json_typeof(value) == PATRONI_FIXED[i].passes;
             }
         }

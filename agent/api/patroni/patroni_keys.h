@@ -10,6 +10,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/command_name.h"
 #include "store/document/tag.h"
 
 #define PATRONI_NUMBER_MAX 32
@@ -54,7 +55,7 @@ static const struct {
      "a primary that does not stop is blocked from committing when its lease expires"},
     {"failsafe_mode", JSON_FALSE, "there is no separate DCS that could fail"},
     {"check_timeline", JSON_TRUE, "timelines are always checked"},
-    {"standby_cluster", JSON_NULL, "see STANDBY_OF and hactl promote-cluster"},
+    {"standby_cluster", JSON_NULL, NAMED_LATER("see STANDBY_OF and hactl promote-cluster")},
     {"slots", JSON_NULL, "create replication slots with SQL"},
     {"ignore_slots", JSON_NULL, "on the primary, the agents drop only their own replication slots"},
     {"postgresql.use_slots", JSON_TRUE, "every standby has a slot"},

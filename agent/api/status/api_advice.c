@@ -117,6 +117,9 @@ api_advice_json(const struct picture *p)
     put_text_or_null(o, "risk", advice.risk);
     put_text(o, "do", sentence);
     put_text_or_null(o, "command", advice.command);
+    if (strcmp(advice.shown_command, advice.command) != 0) {
+        put_text(o, "shown_command", advice.shown_command);
+    }
     (void)json_object_set_new(o, "steps", steps);
     (void)json_object_set_new(o, "absent", absent);
     return o;

@@ -10,6 +10,7 @@
 #include "agent/core/replication/candidate.h"
 #include "agent/core/view/damage.h"
 #include "agent/core/view/tags.h"
+#include "base/command_name.h"
 #include "base/require.h"
 #include "store/state/sync.h"
 
@@ -29,7 +30,7 @@ say(struct readiness *out, const char *fmt, ...)
     va_list args;
 
     va_start(args, fmt);
-    (void)vsnprintf(out->text + len, sizeof out->text - len, fmt, args);
+    (void)vsnprintf(out->text + len, sizeof out->text - len, named_format(fmt), args);
     va_end(args);
 }
 
@@ -90,7 +91,7 @@ why_no_election(const struct cluster *cl)
         return "the primary rejects all clients (rule 620)";
     }
     if (s->is_paused) {
-        return "the cluster is paused (to continue, run `hactl resume`)";
+        return named_text("the cluster is paused (to continue, run `hactl resume`)");
     }
     if (s->handover != 0) {
         return "a switchover is in progress";
@@ -203,7 +204,8 @@ why_not_well(const struct cluster *cl, const struct candidate *to)
         return NULL; /* nobody commits here */
     }
     if (s->declaration.sync != SYNC_OFF && !is_guaranteed(cl)) {
-        return "the standbys might lack commits, although HA_SYNC is set (see `hactl guarantee`)";
+        return named_text(
+            "the standbys might lack commits, although HA_SYNC is set (see `hactl guarantee`)");
     }
     if (sync_needs_standby(s) && n_followers < sync_count_wanted(s)) {
         return "after a failover, too few standbys would be left to confirm commits";

@@ -18,6 +18,7 @@
 #include "agent/core/view/effects.h"
 #include "agent/core/view/machine.h"
 #include "agent/core/view/proposer.h"
+#include "base/command_name.h"
 #include "base/require.h"
 #include "store/state/voters.h"
 
@@ -225,8 +226,8 @@ refusal(const struct core *core, const struct event *event, struct err *err)
               "reachable; recover with one of them instead, or stop them and list them in --dead"
         : !member_is_current(core_self(core))
             ? "this member is being removed; use a member that stays in the cluster"
-            : "a majority of the members is reachable, so no forced recovery is needed; wait a few "
-              "seconds, then choose a primary with hactl switchover");
+            : named_text("a majority of the members is reachable, so no forced recovery is needed; "
+                         "wait a few seconds, then choose a primary with hactl switchover"));
 }
 
 /* Newer than every one of before; two that are forced apart are ordered by chance. */
@@ -371,8 +372,8 @@ recover_outlived(struct core *core, struct effect_list *fx, const char *by)
            fx,
            HA_EREFUSED,
            REASON_FORCED_ELSEWHERE,
-           "a forced recovery has already been done on another member, so this member cannot start "
-           "a second one; run hactl status on that member");
+           named_text("a forced recovery has already been done on another member, so this member "
+                      "cannot start a second one; run hactl status on that member"));
     removed_forget(core);
     durable_set_must_copy(core, true);
     ENSURE(!core_is_holder(core), "S1: a member that was left out has no lease from this step on");

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/core/replication/candidate.h"
+#include "base/command_name.h"
 #include "base/reason.h"
 
 #define UNMET "restart conditions are not satisfied: "
@@ -50,7 +51,7 @@ why_not_yet(const struct picture *p, const struct picture_member *to)
     if (core->raft.is_ready && core->governor_why[0] != '\0') {
         return core->governor_why;
     }
-    return why != NULL ? why : "see hactl status";
+    return why != NULL ? why : named_text("see hactl status");
 }
 
 enum switchover_end
@@ -103,7 +104,7 @@ switchover_follow(const struct picture *p,
     if (!asked->is_overdue) {
         return SWITCHOVER_PENDING;
     }
-    (void)snprintf(text,
+    named_snprintf(text,
                    SWITCHOVER_TEXT_MAX,
                    "the %s has not finished yet: %s. %s will take over as soon as it can; to "
                    "cancel that, run hactl switchover with another member",

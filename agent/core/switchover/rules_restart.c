@@ -12,6 +12,7 @@
 #include "agent/core/view/effects.h"
 #include "agent/core/view/machine.h"
 #include "agent/core/view/server.h"
+#include "base/command_name.h"
 #include "base/err.h"
 #include "base/reason.h"
 #include "base/require.h"
@@ -70,15 +71,17 @@ finish(struct core *core, struct effect_list *fx, int rc, enum reason reason, co
 static void
 on_late(struct core *core, struct effect_list *fx, uint8_t from)
 {
-    finish(core,
-           fx,
-           HA_ETIMEOUT,
-           REASON_OUTCOME_UNKNOWN,
-           from == RESTART_CHECKPOINT ? "the checkpoint took too long; PostgreSQL was not stopped. "
-                                        "Try again when it is less busy"
-           : from <= RESTART_QUIET
-               ? "PostgreSQL could not be stopped; to see why, run: hactl log --postgres"
-               : "PostgreSQL did not start again in time; to see why, run: hactl log --postgres");
+    finish(
+        core,
+        fx,
+        HA_ETIMEOUT,
+        REASON_OUTCOME_UNKNOWN,
+        from == RESTART_CHECKPOINT ? "the checkpoint took too long; PostgreSQL was not stopped. "
+                                     "Try again when it is less busy"
+        : from <= RESTART_QUIET
+            ? named_text("PostgreSQL could not be stopped; to see why, run: hactl log --postgres")
+            : named_text(
+                  "PostgreSQL did not start again in time; to see why, run: hactl log --postgres"));
 }
 
 /* Whether PostgreSQL can be touched now. */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/command_name.h"
 #include "base/require.h"
 #include "base/text.h"
 
@@ -61,7 +62,7 @@ effect_log(
     e->log.rule = rule;
     e->log.event = event;
     va_start(args, fmt);
-    (void)vsnprintf(e->log.text, sizeof e->log.text, fmt, args);
+    (void)vsnprintf(e->log.text, sizeof e->log.text, named_format(fmt), args);
     va_end(args);
 }
 
@@ -72,7 +73,7 @@ effect_log_text(struct effect_list *fx, const char *event, uint16_t rule, const 
     va_list args;
 
     va_start(args, fmt);
-    (void)vsnprintf(text, sizeof text, fmt, args);
+    (void)vsnprintf(text, sizeof text, named_format(fmt), args);
     va_end(args);
     effect_log(fx, rule_level(rule), rule, event, "%s", text);
 }
@@ -90,7 +91,7 @@ effect_exit(struct core *core, struct effect_list *fx, int status, const char *f
     e = effect_push(fx, EFFECT_EXIT);
     e->exit.status = status;
     va_start(args, fmt);
-    (void)vsnprintf(e->exit.why, sizeof e->exit.why, fmt, args);
+    (void)vsnprintf(e->exit.why, sizeof e->exit.why, named_format(fmt), args);
     va_end(args);
 }
 
@@ -100,7 +101,7 @@ explain(uint16_t *rule, char why[RULE_TEXT_MAX], uint16_t new_rule, const char *
     char text[RULE_TEXT_MAX];
     bool is_news = *rule != new_rule;
 
-    text_vformat(text, sizeof text, fmt, args);
+    text_vformat(text, sizeof text, named_format(fmt), args);
     *rule = new_rule;
     memcpy(why, text, strlen(text) + 1);
     return is_news;

@@ -7,7 +7,6 @@
 
 #include "base/memory.h"
 #include "base/require.h"
-#include "base/system/command_name.h"
 #include "base/text.h"
 
 #define TAIL_BYTES 320 /* for the count of what is left out, and for the verdict */
@@ -18,11 +17,17 @@ static const struct {
 } LISTS[] = {{"began", NULL}, {"lasting", "NOT RESOLVED YET"}, {"ended", "RESOLVED"}};
 
 static const char *
-text_of(const json_t *object, const char *key)
+text_or(const json_t *object, const char *key, const char *otherwise)
 {
     const char *text = json_string_value(json_object_get(object, key));
 
-    return text != NULL ? text : "";
+    return text != NULL ? text : otherwise;
+}
+
+static const char *
+text_of(const json_t *object, const char *key)
+{
+    return text_or(object, key, "");
 }
 
 static bool
@@ -118,7 +123,7 @@ put_line(FILE *to, const char *lead, const char *text)
 static void
 put_finding(FILE *to, const json_t *finding, const char *lead, bool has_ended)
 {
-    const char *command = text_of(finding, "command");
+    const char *command = text_or(finding, "shown_command", text_of(finding, "command"));
     const char *to_do = text_of(finding, "do");
     const bool introduces_command = to_do[0] != 0 && to_do[strlen(to_do) - 1] == ':';
 
@@ -129,7 +134,8 @@ put_finding(FILE *to, const json_t *finding, const char *lead, bool has_ended)
     if (!has_ended) {
         put_line(to, "", text_of(finding, "risk"));
         put_line(to, "What to do: ", to_do);
-        if (strstr(to_do, command) == NULL) {
+        if (introduces_command ||
+            (strstr(to_do, command) == NULL && strstr(text_of(finding, "text"), command) == NULL)) {
             put_line(to, introduces_command ? "" : "Run: ", command);
         }
         (void)fprintf(to, "Since %.16s UTC; ", text_of(finding, "since"));
@@ -137,15 +143,6 @@ put_finding(FILE *to, const json_t *finding, const char *lead, bool has_ended)
         put_line(to, "; see ", text_of(finding, "see"));
     }
     (void)fputc('\n', to);
-}
-
-/* Everything that is written to the result arrives in `to` when its line ends. */
-static FILE *
-open_renamed(FILE *to, const json_t *news)
-{
-    const char *name = text_of(news, "command_name");
-
-    return command_name_stream(to, name[0] != 0 ? name : "hactl");
 }
 
 char *
@@ -156,7 +153,6 @@ message_text(const json_t *news, size_t limit)
     size_t kept = 0;
     size_t n_left = 0;
     FILE *to = MUST(open_memstream(&text, &len));
-    FILE *renamed = open_renamed(to, news);
 
     REQUIRE(limit > 2 * TAIL_BYTES, "a message has room for a finding");
     if (json_is_true(json_object_get(news, "is_test"))) {
@@ -169,13 +165,13 @@ message_text(const json_t *news, size_t limit)
             if (!is_shown(json_array_get(list, k))) {
                 continue;
             }
-            put_finding(
-                renamed, json_array_get(list, k), LISTS[i].lead, i + 1 == HA_COUNT_OF(LISTS));
+            put_finding(to, json_array_get(list, k), LISTS[i].lead, i + 1 == HA_COUNT_OF(LISTS));
+            REQUIRE(fflush(to) == 0, "there is memory");
             n_left += kept != 0 && len > limit - TAIL_BYTES;
             kept = kept == 0 || len <= limit - TAIL_BYTES ? len : kept;
         }
     }
-    REQUIRE(fclose(renamed) == 0 && fclose(to) == 0, "there is memory");
+    REQUIRE(fclose(to) == 0, "there is memory");
     kept = kept == 0 ? len : kept;
     const bool is_cut = kept > limit - TAIL_BYTES;
 
@@ -194,9 +190,12 @@ message_text(const json_t *news, size_t limit)
     (void)snprintf(now, sizeof now, "%s", text_of(news, "now"));
     text_make_printable(now);
     put_line(to, "Current status: ", now);
-    renamed = open_renamed(to, news);
-    (void)fputs(message_is_alarm(news) ? "For the full status, run: hactl status\n" : "", renamed);
-    REQUIRE(fclose(renamed) == 0 && fclose(to) == 0, "there is memory");
+    if (message_is_alarm(news)) {
+        (void)fputs("For the full status, run: ", to);
+        put_plain(to, text_or(news, "command_name", "hactl"));
+        (void)fputs(" status\n", to);
+    }
+    REQUIRE(fclose(to) == 0, "there is memory");
     free(text);
     return whole;
 }

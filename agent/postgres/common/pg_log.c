@@ -8,6 +8,7 @@
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_limits.h"
 #include "agent/postgres/log/pg_reader.h"
+#include "base/command_name.h"
 #include "base/guardian_marks.h"
 #include "store/document/document_mask.h"
 
@@ -20,7 +21,7 @@ pg_log(struct postgres *pg, int level, const char *event, const char *fmt, ...)
     va_list args;
 
     va_start(args, fmt);
-    (void)vsnprintf(text, sizeof text, fmt, args);
+    (void)vsnprintf(text, sizeof text, named_format(fmt), args);
     va_end(args);
     pg->config.callbacks.on_log(pg->config.callbacks.data, level, event, text);
 }

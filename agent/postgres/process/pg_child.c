@@ -53,7 +53,7 @@ struct pg_child {
 
 /* What every child gets, and what none gets whatever is asked for. The values of secrets have left
  * our environment already, as have libpq's variables; this keeps the paths of their files out. */
-#define PLAIN "PATH LANG LANGUAGE LC_* TZ PGTZ"
+#define PLAIN "PATH LANG LANGUAGE LC_* TZ PGTZ HAWSER_COMMAND"
 #define HIDDEN "HA_* POSTGRES_PASSWORD* REPLICATION_PASSWORD* PCP_PASSWORD*"
 
 static bool

@@ -9,6 +9,7 @@
 #include "agent/postgres/process/pg_job.h"
 #include "agent/postgres/settings/pg_adopt.h"
 #include "agent/postgres/sql/pg_text.h"
+#include "base/command_name.h"
 #include "base/require.h"
 #include "base/text.h"
 #include "store/document/document.h"
@@ -56,7 +57,7 @@ copy_printable(char *out, size_t size, const char *text)
 static void
 summarize_problem(char why[UPGRADE_WHY_MAX], const char *problem)
 {
-    static const char MORE[] = "... (see hactl log)";
+    static const char MORE[] = UNNAMED("... (see hactl log)");
     int len = UPGRADE_WHY_MAX - (int)sizeof MORE;
 
     if (text_copy(why, UPGRADE_WHY_MAX, problem) < strlen(problem)) {

@@ -10,6 +10,7 @@
 #include "agent/shell/backup/backup_run.h"
 #include "agent/shell/http/audit.h"
 #include "agent/shell/journal.h"
+#include "base/command_name.h"
 #include "base/memory.h"
 
 #define ID_MAX 16
@@ -352,7 +353,7 @@ announce(struct agent *agent, const struct pg_diverged_facts *facts)
     }
     if (facts->newest[0] != '\0' && strcmp(facts->newest, told->newest) != 0) {
         (void)snprintf(e.subject, sizeof e.subject, "%s", core->config.name);
-        (void)snprintf(e.text,
+        named_snprintf(e.text,
                        sizeof e.text,
                        "%s has commits that the cluster does not have (%llu in total). To see "
                        "them, run: hactl diverged show %s",

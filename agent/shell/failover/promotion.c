@@ -5,6 +5,7 @@
 #include "agent/core/replication/successor.h"
 #include "agent/shell/journal.h"
 #include "agent/shell/settings/tuning.h"
+#include "base/command_name.h"
 #include "base/system/clock.h"
 
 /* After a veto the member stands aside, and twice as long after each further one, because each
@@ -84,7 +85,7 @@ step_back(struct agent *agent, const char *fault)
 
     p->n_vetoes += p->n_vetoes < ASIDE_DOUBLINGS;
     p->aside_until = mono_add(p->vetoed_at, aside_ms);
-    (void)snprintf(p->problem,
+    named_snprintf(p->problem,
                    sizeof p->problem,
                    "the pre_promote hook refused the promotion (%.40s), so %s is not eligible for "
                    "a failover for %u s. Fix the cause, then run: hactl reload %s",

@@ -6,6 +6,7 @@
 
 #include "agent/api/membership/move_order.h"
 #include "agent/shell/membership/identity.h"
+#include "base/command_name.h"
 #include "base/memory.h"
 #include "base/system/clock.h"
 #include "raft/offline.h"
@@ -62,7 +63,7 @@ move_document(const struct move *move, struct raft_offline *log)
                                                .wall_ms = clock_wall_ms(),
                                                .bytes = after->bytes,
                                                .len = after->len,
-                                               .who = "hactl members move",
+                                               .who = UNNAMED("hactl members move"),
                                                .note = "the members have other addresses"};
 
         document_store_advance(&log->document, &change, log->state.level);

@@ -9,6 +9,7 @@
 #include "agent/api/settings/api_document.h"
 #include "agent/shell/http/audit.h"
 #include "agent/shell/settings/document.h"
+#include "base/command_name.h"
 #include "base/memory.h"
 #include "base/system/clock.h"
 
@@ -122,14 +123,15 @@ on_verdict(struct agent *agent, const struct err *verdict)
 void
 document_on_reply(struct agent *agent, const struct err *outcome)
 {
-    static const struct err OVERTAKEN = {
-        .code = HA_EBUSY,
-        .text = "another change was made at the same time, or this agent is not a member; check "
-                "with hactl status, and try again"};
+    struct err overtaken = {0};
 
+    (void)err_set(&overtaken,
+                  HA_EBUSY,
+                  "another change was made at the same time, or this agent is not a member; check "
+                  "with hactl status, and try again");
     REQUIRE(agent->edit != NULL, "the core answers what it was asked");
     /* Asked again, this agent knows by then whose change came first. */
-    finish(agent, outcome->code == HA_EREFUSED ? &OVERTAKEN : outcome);
+    finish(agent, outcome->code == HA_EREFUSED ? &overtaken : outcome);
 }
 
 /* False: `answer` says why this agent does not work on the request. */
@@ -142,12 +144,13 @@ may_edit(const struct agent *agent, struct api_answer *answer)
                        "with a database",
                        answer);
     } else if (agent->edit != NULL) {
-        api_reply_busy(REASON_BUSY,
-                       agent->edit->command.type == COMMAND_DOCUMENT
-                           ? "an earlier change is still waiting for a majority of the members to "
-                             "confirm it; check with hactl status, and try again"
-                           : "another change is being checked; try again in a moment",
-                       answer);
+        api_reply_busy(
+            REASON_BUSY,
+            agent->edit->command.type == COMMAND_DOCUMENT
+                ? named_text("an earlier change is still waiting for a majority of the members to "
+                             "confirm it; check with hactl status, and try again")
+                : "another change is being checked; try again in a moment",
+            answer);
     }
     return answer->http.status == 0;
 }

@@ -1,7 +1,7 @@
 // The section "Activity": what `hactl activity` shows. It is loaded only on request, because each
 // request opens a session in every database.
 
-import { count, duration, h, pageOf, verbatim } from "./dom.js";
+import { count, duration, h, pageOf } from "./dom.js";
 import * as session from "./session.js";
 
 const ROWS_SHOWN = 10;
@@ -21,16 +21,17 @@ function span(ms) {
 }
 
 function client(row) {
-    return verbatim(`role ${row.role ?? row.type}, database ${row.database}` +
-        (row.application ? `, application "${row.application}"` : ""));
+    return `role ${row.role ?? row.type}, database ${row.database}` +
+        (row.application ? `, application "${row.application}"` : "");
 }
 
 function statement(row, label) {
-    return row.query && h("p.note", label, h("code", verbatim(row.query)));
+    return row.query && h("p.note", label, h("code", row.query));
 }
 
 function command(row, purpose) {
-    return row.command && [h("p.note", purpose), h("pre", h("code", row.command))];
+    const line = row.shown_command ?? row.command;
+    return line && [h("p.note", purpose), h("pre", h("code", line))];
 }
 
 function list(rows, draw) {
@@ -44,7 +45,7 @@ function section(title, rows, draw) {
 
 function limit(l) {
     const allowed = l.limit === null ? "" : ` of ${l.limit}`;
-    return [verbatim(`${l.name ? `${l.kind} ${l.name}` : "in total"}: ${l.used}${allowed} `),
+    return [`${l.name ? `${l.kind} ${l.name}` : "in total"}: ${l.used}${allowed} `,
         l.is_reached && h("span.chip.warn", "limit reached"),
         l.kind !== "server" && l.holders.slice(0, 3).map((holder) => h("p.note",
             `${holder.count} ${holder.state} for up to ${duration(holder.longest_s * 1000)}: `,
@@ -56,7 +57,7 @@ function process(s) {
     const state = s.depth > 0 ? `waiting for a lock (${s.wait})` : s.state;
     return h(`div.depth-${Math.min(s.depth ?? 0, INDENT_MAX)}`, s.type === "startup"
         ? "The replay of a transaction of the primary"
-        : [verbatim(name), " (", client(s), `): ${state} for ${duration(s.state_s * 1000)}`,
+        : [name, " (", client(s), `): ${state} for ${duration(s.state_s * 1000)}`,
             s.transaction_s > s.state_s + 1 &&
                 `, transaction open for ${duration(s.transaction_s * 1000)}`,
             statement(s, s.state !== "active" && "Last statement: ")]);
@@ -81,7 +82,7 @@ function total(s) {
 }
 
 function table(t) {
-    return [verbatim(`${t.schema}.${t.table} (database ${t.database}): `),
+    return [`${t.schema}.${t.table} (database ${t.database}): `,
         `${t.dead_rows} dead and ${t.live_rows} live rows`,
         t.is_autovacuum_off && "; autovacuum is off for this table",
         command(t, "To vacuum it, which does not block the application:")];
@@ -101,9 +102,10 @@ function server(s) {
             section("Statements that took most time since PostgreSQL started", s.statements,
                 total),
         s.is_primary && section("Tables whose vacuum is overdue", s.tables, table),
-        s.unread.map((u) => h("p.note", verbatim(`Could not read the ${u.what}` +
-            `${u.database ? ` of the database ${u.database}` : ""}: ${u.why}`))),
-        command({ command: s.enable_command }, "To record which statements take the most time, " +
+        s.unread.map((u) => h("p.note", `Could not read the ${u.what}` +
+            `${u.database ? ` of the database ${u.database}` : ""}: ${u.why}`)),
+        command({ command: s.shown_enable_command ?? s.enable_command },
+            "To record which statements take the most time, " +
             "run this command, which restarts the servers one at a time:")];
 }
 

@@ -5,22 +5,19 @@ import { feed } from "./feed.js";
 // Control characters and those that reverse the direction of writing could disguise a text.
 const UNPRINTABLE = /[\u0000-\u001f\u007f-\u009f\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
 
-// The programs that advice names; base/system/command_name.h has the rule.
-const PROGRAMS = /(?<![\w/.-])(hactl|deploy\/hawser)(?= [a-z-])/g;
-
-// A text that is shown as it is, such as the value of a setting.
-export function verbatim(text) {
+function textNode(text) {
     return document.createTextNode(String(text).replace(UNPRINTABLE, "\ufffd"));
 }
 
-function withCommandName(text) {
-    return String(text).replace(PROGRAMS, (program) => feed.status?.command_name ?? program);
+// The command that the reader runs in place of hactl.
+export function commandName() {
+    return feed.status?.command_name ?? "hactl";
 }
 
 function nodesOf(children) {
     return children.flat(Infinity)
         .filter((child) => child || child === 0)
-        .map((child) => child instanceof Node ? child : verbatim(withCommandName(child)));
+        .map((child) => child instanceof Node ? child : textNode(child));
 }
 
 // h("a.link", {href}, "text", element, [more]). Children that are null, false or "" are left out.

@@ -2,7 +2,7 @@
 
 import * as actions from "./actions.js";
 import { activity, loadActivity } from "./activity.js";
-import { clock, duration, h, helpLink, listOf, pageOf, prose, show } from "./dom.js";
+import { clock, commandName, duration, h, helpLink, listOf, pageOf, prose, show } from "./dom.js";
 import { ageMs, feed, follow, isLive } from "./feed.js";
 import { headline, notices, promises } from "./words.js";
 import { panels } from "./panels.js";
@@ -64,7 +64,8 @@ function showUnknown(why) {
             ? "Check that the command in your terminal, and its SSH tunnel, are still running. "
             : others.length > 0 &&
             ["Open the page of ", listOf(others.map((m) => pageOf(status, m)), "or"), ". "],
-        prose("To ask all agents, run `hactl status`. This page keeps trying to reconnect.")],
+        prose(`To ask all agents, run \`${commandName()} status\`. ` +
+            "This page keeps trying to reconnect.")],
     }]);
     show("promises");
 }

@@ -1,6 +1,6 @@
 // The smaller sections: settings, backups, disks and gateways.
 
-import { bytes, count, h, verbatim } from "./dom.js";
+import { bytes, count, h } from "./dom.js";
 import { outlookRows } from "./outlook.js";
 
 function panel(id, title, ...content) {
@@ -17,7 +17,7 @@ function declaredRows(status, entries) {
     return entries.filter((entry) => entry.section === "postgres").map((entry) =>
         row([h("code", entry.name), entry.scope !== "all" && ` on ${entry.scope}`],
             pending.includes(entry.name) && h("span.chip.warn", "restart pending"),
-            verbatim(entry.value)));
+            entry.value));
 }
 
 // `entries` are those of the document, or null without a signature.

@@ -1,7 +1,7 @@
 // What has happened: the agent's events, the changes of settings, and this page's own requests and
 // losses of contact. An entry is {at, level, text, detail}.
 
-import { capital, clock, h, prose } from "./dom.js";
+import { capital, clock, commandName, h, prose } from "./dom.js";
 
 const NOTES_MAX = 200;
 const SHOWN_AT_FIRST = 8;
@@ -42,7 +42,8 @@ export function timeline(events, revisions, showsAll) {
         h("ol", shown.map((e) => h("li", { "data-level": e.level },
             h("time", clock(e.at)), h("div", h("p", e.text), e.detail && h("p.note", e.detail))))),
         h("div.foot",
-            h("p.note", prose("To see the events of all members, run `hactl events`.")),
+            h("p.note", prose("To see the events of all members, run " +
+                `\`${commandName()} events\`.`)),
             all.length > SHOWN_AT_FIRST && h("button", { "data-action": "events" },
                 showsAll ? "Show fewer" : `Show all ${all.length}`)),
     ];

@@ -1,7 +1,7 @@
 // The agent's verdict and findings in the page's words. A level is "good", "busy", "warn", "bad"
 // or "unknown"; a notice is {level, text, advice, command, see}.
 
-import { clock, listOf, pageOf, prose, sentence } from "./dom.js";
+import { clock, commandName, listOf, pageOf, prose, sentence } from "./dom.js";
 
 const STATES_AT_REST = ["running", "streaming", "delayed", "voting"];
 
@@ -68,7 +68,7 @@ function secondOpinion(status) {
     if (!hasMajority(status)) {
         return ["This machine may be cut off while the others still work. Check the page of ",
             listOf(absent.map((address) => pageOf(status, memberAt(status, address))), "and"),
-            prose(", or run `hactl status`. ")];
+            prose(`, or run \`${commandName()} status\`. `)];
     }
     return !status.leader && governor &&
         ["For details, open the page of ", pageOf(status, governor), ". "];
@@ -80,7 +80,8 @@ function isHeadline({ verdict }, finding) {
 
 // The command gets a line of its own. The text is left out if the headline already shows it.
 function noticeOf(status, finding) {
-    const { command, do: toDo = "", risk } = finding;
+    const { do: toDo = "", risk } = finding;
+    const command = finding.shown_command ?? finding.command;
     const named = (text) => finding.is_quoting ? text : withNames(status, text);
     const lead = command ? toDo.replace(`\`${command}\``, "").replace(command, "") : toDo;
     return {

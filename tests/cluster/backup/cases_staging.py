@@ -124,7 +124,8 @@ def kept_and_half_loaded_databases_are_notes_with_a_command(run):
     wanted = {kept: finish("shop"), old: finish("shop"), marked: finish("a.b")}
     wait_for("the notes", lambda: commands() == wanted, 90, saw=commands)
     lock.ask("SELECT pg_advisory_unlock_all()", 30)
-    wanted |= {busy: finish("busy"), unknown: f"hactl query --pinned -c 'DROP DATABASE {unknown}'"}
+    wanted |= {busy: finish("busy"),
+               unknown: f"hactl query --pinned -c 'DROP DATABASE \"{unknown}\"'"}
     wait_for("the end of the load", lambda: commands() == wanted, 30, saw=commands)
     status, doctor = lab.hactl("status"), lab.hactl("doctor")
     check((status.returncode, doctor.returncode) == before, status.stdout + doctor.stdout)

@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterator
 
 from source import Tree, functions, includes
+from rule_command_name import rule_command_name  # noqa: F401
 from rule_invariants import rule_invariants  # noqa: F401
 from rule_wording import rule_wording  # noqa: F401
 

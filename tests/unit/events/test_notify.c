@@ -348,18 +348,27 @@ a_message_shows_the_command_of_its_installation(void **state)
     findings = json_array();
     json_t *finding = begin("code", "warning", 0, 0);
 
-    (void)json_object_set_new(finding, "do", json_string("Read `deploy/hawser logs` first"));
+    (void)json_object_set_new(finding, "do", json_string("Read `hawser logs` first"));
+    (void)json_object_set_new(finding, "text", json_string("the table hactl x is full"));
+    (void)json_object_set_new(finding, "shown_command", json_string("hawser reinit n2"));
     (void)json_object_set_new(finding, "command", json_string("hactl reinit n2"));
     json_t *news = json_pack("{s:o,s:s}", "began", findings, "command_name", "hawser");
     char *text = message_text(news, 1800);
 
     assert_non_null(strstr(text, "Read hawser logs first\nRun: hawser reinit n2\n"));
-    assert_null(strstr(text, "hactl"));
+    assert_non_null(strstr(text, ": the table hactl x is full\n"));
+    assert_non_null(strstr(text, "For the full status, run: hawser status\n"));
     free(text);
 
     (void)json_object_set_new(finding, "do", json_string("To rebuild it, run:"));
     text = message_text(news, 1800);
     assert_non_null(strstr(text, "To rebuild it, run:\nhawser reinit n2\n"));
+    free(text);
+
+    (void)json_object_set_new(finding, "do", json_string("Rebuild it."));
+    (void)json_object_set_new(finding, "text", json_string("damaged; run: hawser reinit n2"));
+    text = message_text(news, 1800);
+    assert_null(strstr(text, "Run: "));
     free(text);
     json_decref(news);
 }

@@ -73,7 +73,7 @@ without_a_primary_the_first_line_says_so_and_the_exit_status_too(void **state)
 }
 
 static void
-only_prose_gets_the_name_of_the_callers_command(void **state)
+only_hactls_own_prose_gets_the_name_of_the_callers_command(void **state)
 {
     struct said prose;
     struct said json;
@@ -85,12 +85,12 @@ only_prose_gets_the_name_of_the_callers_command(void **state)
     ASK(&json_as_usual, "status", "--json");
     (void)setenv("HACTL_AS", "hawser --stack shop", 1);
     ASK(&json, "status", "--json");
-    ASK(&prose, "leader");
+    ASK(&prose, "reinit", "hactl x: deploy/hawser y", "--force");
     (void)unsetenv("HACTL_AS");
     assert_non_null(strstr(json.out, "\"command\": \"hactl "));
     assert_string_equal(json.out, json_as_usual.out);
-    assert_null(strstr(prose.err, "hactl"));
-    assert_non_null(strstr(prose.err, " && hawser --stack shop switchover n2\n"));
+    assert_memory_equal(prose.err, "hawser: ", strlen("hawser: "));
+    assert_non_null(strstr(prose.err, "hactl x: deploy/hawser y"));
 }
 
 static void
@@ -106,8 +106,9 @@ the_commands_are_those_of_whoever_calls_hactl(void **state)
 
     (void)json_object_set_new(agents[1].status, "is_paused", json_false());
     (void)json_object_set_new(json_array_get(steps, 0), "action", json_string("start"));
-    (void)json_object_set_new(
-        json_array_get(steps, 1), "text", json_string(", or run: hactl switchover 10.0.0.2"));
+    (void)json_object_set_new(json_array_get(steps, 1),
+                              "text",
+                              json_string(", or run: ./demo hactl switchover 10.0.0.2"));
     (void)pthread_mutex_unlock(&mutex);
     (void)setenv("HACTL_AS", "./demo hactl", 1);
     (void)setenv("HACTL_START", "./demo poweron", 1);
@@ -773,7 +774,7 @@ main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(leader_is_one_line_and_a_reason_when_there_is_none),
         cmocka_unit_test(without_a_primary_the_first_line_says_so_and_the_exit_status_too),
-        cmocka_unit_test(only_prose_gets_the_name_of_the_callers_command),
+        cmocka_unit_test(only_hactls_own_prose_gets_the_name_of_the_callers_command),
         cmocka_unit_test(the_commands_are_those_of_whoever_calls_hactl),
         cmocka_unit_test(an_agent_that_is_cut_off_is_not_believed),
         cmocka_unit_test(nobody_answers_is_another_answer_than_no),

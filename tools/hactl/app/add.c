@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/quote.h"
 #include "base/text.h"
 #include "tools/hactl/app/app.h"
 #include "tools/hactl/app/system_role.h"
@@ -55,8 +56,8 @@ static const char ADOPTED_SQL[] =
 
 static const char KEPT_SQL[] =
     "SELECT format('the role %s already exists, and keeps its password', rolname) ||"
-    " CASE WHEN a.rolpassword = $2 THEN '' ELSE format('. That password differs from the one in its"
-    " secrets. To renew both, run: deploy/hawser app password %s --new', rolname) END"
+    " CASE WHEN a.rolpassword = $2 THEN '' ELSE '. That password differs from the one in its"
+    " secrets. To renew both, run: ' || $3 END"
     " FROM pg_roles JOIN pg_authid a USING (rolname)"
     " WHERE rolname = $1 AND (" APP_IS_REMOVED ") IS NOT TRUE";
 
@@ -70,10 +71,7 @@ static const char REVOKE_SQL[] =
     " WHERE datname = $1 AND datacl IS NULL";
 
 static const char LIMIT_SQL[] =
-    "SELECT format('the role %1$s is limited to %2$s connections, so that it cannot use up the"
-    " connections of other applications. To change the limit, run this with another number:"
-    " hactl query --pinned -c ''ALTER ROLE \"%1$s\" CONNECTION LIMIT %2$s''', rolname,"
-    " rolconnlimit) FROM pg_roles WHERE rolname = $1 AND rolconnlimit >= 0";
+    "SELECT rolconnlimit FROM pg_roles WHERE rolname = $1 AND rolconnlimit >= 0";
 /* clang-format on */
 
 void
@@ -90,6 +88,41 @@ adopt(const struct app *app, const char *verifier, const char *limit)
     sql_refuse(control, SQL(UNADOPTABLE_SQL, app->name));
     sql_run_each(control, control, SQL(ADOPT_SQL, app->name, verifier, limit));
     sql_print(control, app->change.context->out, SQL(ADOPTED_SQL, app->name));
+}
+
+static void
+print_kept(const struct app *app, const char *verifier)
+{
+    char command[COMMAND_NAME_MAX + QUOTED_MAX + 32];
+
+    named_snprintf(command,
+                   sizeof command,
+                   "deploy/hawser app password %s --new",
+                   quote_shell(app->name).text);
+    sql_print(&app->control, app->change.context->out, SQL(KEPT_SQL, app->name, verifier, command));
+}
+
+static void
+print_limit(const struct app *app)
+{
+    char *limit = sql_text(&app->control, SQL(LIMIT_SQL, app->name));
+    char statement[QUOTED_MAX + 64];
+
+    if (limit[0] != '\0') {
+        (void)snprintf(statement,
+                       sizeof statement,
+                       "ALTER ROLE %s CONNECTION LIMIT %s",
+                       quote_identifier(app->name).text,
+                       limit);
+        named_fprintf(app->change.context->out,
+                      "the role %s is limited to %s connections, so that it cannot use up the "
+                      "connections of other applications. To change the limit, run this with "
+                      "another number: hactl query --pinned -c %s\n",
+                      app->name,
+                      limit,
+                      quote_shell(statement).text);
+    }
+    free(limit);
 }
 
 void
@@ -113,12 +146,12 @@ app_add(struct app *app)
     if (adopts || sql_has_row(control, SQL(IS_BARE_SQL, app->name))) {
         adopt(app, verifier, limit);
     } else {
-        sql_print(control, c->out, SQL(KEPT_SQL, app->name, verifier));
+        print_kept(app, verifier);
     }
     sql_run_each(control, control, SQL(ROLE_SQL, app->name, verifier, limit));
     app->has_changed = app->err.code == HA_OK;
     sql_run_each(control, control, SQL(DATABASE_SQL, app->name));
     sql_run_each(control, control, SQL(REVOKE_SQL, app->name));
-    sql_print(control, c->out, SQL(LIMIT_SQL, app->name));
+    print_limit(app);
     free(verifier);
 }

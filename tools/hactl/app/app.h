@@ -21,7 +21,7 @@ struct app {
     struct sql control; /* in the database postgres; its lock keeps a second command out */
     struct err err;
     bool has_changed; /* so that a failure from now on does not leave all as it was */
-    char done[1024];  /* "" = the standard output has the result */
+    char done[2048];  /* "" = the standard output has the result */
 };
 
 void app_confirm(struct app *app, const char *question);

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/command_name.h"
 #include "base/text.h"
 #include "tools/hactl/common/printable.h"
 
@@ -24,7 +25,7 @@ report_add(struct report *report, enum report_kind kind, const char *fmt, ...)
     va_list args;
 
     va_start(args, fmt);
-    (void)vsnprintf(line, sizeof line, fmt, args);
+    (void)vsnprintf(line, sizeof line, named_format(fmt), args);
     va_end(args);
     json_t *text = json_string(line);
 
@@ -134,7 +135,7 @@ report_confirm(struct report *report, struct app *app, const char *other)
     app->change.until_ms += ANSWER_MS;
     confirm_failures(report, app);
     if (!has_rows(app, other) && has_rows(app, app->name)) {
-        (void)fprintf(to,
+        named_fprintf(to,
                       "hactl: warning: the new database has no rows, but it replaces %s, which has "
                       "some. A dump made with --schema-only and a framework's structure file "
                       "contain no rows.\n",

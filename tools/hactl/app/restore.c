@@ -154,7 +154,7 @@ read_past_damage(const struct app *app, json_t *page)
     if (*damage == '\0') {
         return;
     }
-    (void)fprintf(app->change.context->err,
+    named_fprintf(app->change.context->err,
                   "hactl: warning: the backup has damaged pages: %s. Rows on these pages may be "
                   "wrong or missing in the restored database, so check them afterwards.\n",
                   damage);

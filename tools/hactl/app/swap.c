@@ -199,7 +199,7 @@ rename_both(const struct app *app, const char *other, const char *former)
         PQclear(PQexec(s.control.conn, "ROLLBACK"));
     }
     if (sql_is_well(&s.control) && of_live.code != HA_OK) {
-        (void)fprintf(
+        named_fprintf(
             app->change.context->err,
             "hactl: note: the sequences also return to their old values, so new rows might get IDs "
             "that were used before. The current values cannot be read: %s\n",
@@ -256,7 +256,7 @@ swap_tell(struct app *app, const char *state, char *take_former)
                              state);
 
     if (*take_former != '\0') {
-        (void)snprintf(
+        named_snprintf(
             app->done + len,
             sizeof app->done - (size_t)len,
             "\nThe previous database is kept as %s, and uses disk space on every member.\n"

@@ -12,8 +12,8 @@
 static const char KEEPALIVES_SQL[] =
     "SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 4";
 static const char LOCK_SQL[] =
-    "SELECT format('another hactl app command is already working on %s', $1::text)"
-    " WHERE NOT pg_try_advisory_lock(hashtext('hactl app'), hashtext($1))";
+    UNNAMED("SELECT format('another hactl app command is already working on %s', $1::text)"
+            " WHERE NOT pg_try_advisory_lock(hashtext('hactl app'), hashtext($1))");
 
 typedef void action_fn(struct app *app);
 
@@ -117,7 +117,7 @@ verb_app(struct context *c)
     action_fn *action = choose(o);
 
     if (action == NULL) {
-        (void)fputs("hactl: usage: hactl app restore NAME --time TIME | --undo | --finish\n"
+        named_fputs("hactl: usage: hactl app restore NAME --time TIME | --undo | --finish\n"
                     "    or: load NAME FILE; dump NAME; psql NAME [-- OPTION...];\n"
                     "    alter NAME --locale NAME | --extension NAME; remove NAME [--drop-data];\n"
                     "    url NAME --read-only [--new] [--connection-limit N];\n"

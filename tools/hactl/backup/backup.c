@@ -79,7 +79,7 @@ wait_for_end(struct change *ch, int64_t number)
                                                         : "is running on ",
                     picture_text(b, "job.node"));
         if (runs && strcmp(shown, ch->text) != 0 && !c->options.is_json) {
-            (void)fprintf(c->err, "hactl: %s\n", ch->text);
+            named_fprintf(c->err, "hactl: %s\n", ch->text);
             memcpy(shown, ch->text, sizeof shown);
         }
         heard_ms = b != NULL ? client_now_ms() : heard_ms;
@@ -166,7 +166,7 @@ run_job(struct context *c, const char *action, const char *topic)
 
     json_decref(b);
     if (status == EXIT_NO && !c->options.is_json) {
-        (void)fprintf(c->err, "hactl: failed: %s\n", ch.text);
+        named_fprintf(c->err, "hactl: failed: %s\n", ch.text);
     } else {
         memcpy(done, ch.text, sizeof done);
         status = change_report(&ch, status, done);
@@ -324,7 +324,7 @@ verb_backups(struct context *c)
             return OTHERS[i].run(c);
         }
     }
-    (void)fputs(
+    named_fputs(
         "hactl: usage: hactl backups [verify|drill [--node NODE]|init|cancel|drop-wal --force]\n"
         "       hactl backups open --time TIME [--dbname NAME] [--idle SECONDS] [--node NODE]\n"
         "       hactl backups dump [--dbname NAME] [--table NAME]... [--format custom]\n"

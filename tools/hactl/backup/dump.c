@@ -353,7 +353,7 @@ dump_write(struct context *c, const json_t *copy)
     }
     environment_login(&c->options.uri);
     if (only[0] != '\0' && strcmp(only, c->options.uri.database) != 0) {
-        (void)fputs("hactl: refused: the open backup copy contains only a different database. Run "
+        named_fputs("hactl: refused: the open backup copy contains only a different database. Run "
                     "hactl backups close, and then open the backups again\n",
                     c->err);
         return EXIT_REFUSED;
@@ -366,7 +366,7 @@ dump_write(struct context *c, const json_t *copy)
 
     if (status != EXIT_YES) {
         text_make_printable(err.text);
-        (void)fprintf(
+        named_fprintf(
             c->err, "hactl: %s: %s\n", status == EXIT_NO ? "failed" : "refused", err.text);
     }
     release(&selection.all);

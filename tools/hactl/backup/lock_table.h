@@ -10,10 +10,14 @@
 #include <stdbool.h>
 #include <stdio.h>
 
+#include "base/command_name.h"
+
 #define LOCK_TABLE_ADVICE                                                                          \
-    "PostgreSQL's lock table is too small for this many tables. Raise max_locks_per_transaction, " \
-    "for example with `hactl settings set max_locks_per_transaction=1024 && hactl restart "        \
-    "--pending`"
+    NAMED_LATER(                                                                                   \
+        "PostgreSQL's lock table is too small for this many tables. Raise "                        \
+        "max_locks_per_transaction, "                                                              \
+        "for example with `hactl settings set max_locks_per_transaction=1024 && hactl restart "    \
+        "--pending`")
 
 /* `hint` may be NULL. */
 bool lock_table_is_blamed(const char *hint);

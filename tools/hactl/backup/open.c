@@ -27,7 +27,7 @@ begin(struct change *ch, struct context *c, const char *otherwise)
         return status;
     }
     if (c->options.node == NULL && !environment_own_address(own, sizeof own)) {
-        (void)fprintf(c->err,
+        named_fprintf(c->err,
                       "hactl: no Hawser agent runs on this machine. Run this command on a member "
                       "of the cluster%s\n",
                       otherwise);
@@ -145,13 +145,13 @@ open_backups(struct context *c)
         status = EXIT_REFUSED;
     }
     if (status == EXIT_YES && picture_text(page, "damage")[0] != '\0') {
-        (void)fprintf(c->err,
+        named_fprintf(c->err,
                       "hactl: warning: the backup has damaged pages: %s. Queries and dumps that "
                       "read these pages fail, but all other data are readable. To read the damaged "
                       "pages anyway, run this in psql first: SET ignore_checksum_failure = on\n",
                       picture_text(page, "damage"));
     }
-    (void)snprintf(done,
+    named_snprintf(done,
                    sizeof done,
                    "A read-only copy is open: %s\n"
                    "To dump a table, run on %s: hactl backups dump --dbname NAME --table NAME\n"
@@ -188,7 +188,8 @@ open_dump(struct context *c)
     json_t *page = NULL;
 
     c->options.is_json = false; /* the standard output has a dump or nothing */
-    enum exit_status status = begin(&ch, c, ": the one on which you ran hactl backups open");
+    enum exit_status status =
+        begin(&ch, c, named_text(": the one on which you ran hactl backups open"));
 
     if (status != EXIT_YES) {
         return status;

@@ -7,6 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/command_name.h"
 #include "base/envfile.h"
 #include "base/require.h"
 #include "tools/hactl/common/caller_file.h"
@@ -25,14 +26,14 @@ editor_read_any(const char *path, size_t *len, FILE *err)
     REQUIRE(text != NULL, "there is memory");
     *len = file == NULL ? 0 : fread(text, 1, FILE_BYTES_MAX + 1, file);
     if (file == NULL || ferror(file)) {
-        (void)fprintf(err, "hactl: %s: %s\n", path, strerror(errno));
+        named_fprintf(err, "hactl: %s: %s\n", path, strerror(errno));
     } else if (*len > FILE_BYTES_MAX) {
-        (void)fprintf(err,
+        named_fprintf(err,
                       "hactl: %s: the file is larger than the limit of %zu bytes\n",
                       path,
                       FILE_BYTES_MAX);
     } else if (envfile_clean(text, *len, &fault) != HA_OK) {
-        (void)fprintf(err, "hactl: %s: %s\n", path, fault.text);
+        named_fprintf(err, "hactl: %s: %s\n", path, fault.text);
     } else {
         *len = strlen(text);
         is_good = true;
@@ -54,7 +55,7 @@ editor_read(const char *path, size_t *len, FILE *err)
     char *text = editor_read_any(path, len, err);
 
     if (text != NULL && *len == 0) {
-        (void)fprintf(err, "hactl: %s: the file is empty, so nothing was changed\n", path);
+        named_fprintf(err, "hactl: %s: the file is empty, so nothing was changed\n", path);
         free(text);
         return NULL;
     }
@@ -113,7 +114,7 @@ editor_run(const json_t *page,
         is_written = fclose(file) == 0 && is_written;
     }
     if (!is_written) {
-        (void)fprintf(
+        named_fprintf(
             err,
             "hactl: cannot write the temporary file %s: %s. To use another directory, set TMPDIR\n",
             path,
@@ -122,7 +123,7 @@ editor_run(const json_t *page,
         return false;
     }
     if (!run_editor(path)) {
-        (void)fputs("hactl: the editor failed, so nothing was changed. To choose an editor other "
+        named_fputs("hactl: the editor failed, so nothing was changed. To choose an editor other "
                     "than vi, set VISUAL or EDITOR\n",
                     err);
         return false;

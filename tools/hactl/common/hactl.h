@@ -15,6 +15,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "base/command_name.h"
 #include "base/err.h"
 #include "tools/hactl/common/typed_time.h"
 
@@ -165,7 +166,7 @@ struct context {
     json_t *last_seen;    /* the picture at a change's last look, or NULL; it has the names */
     FILE *out;
     FILE *err;
-    FILE *advice; /* for prose beside the user's own texts, which `out` must not change */
+    FILE *advice; /* `out`, or `err` if `out` is JSON */
 };
 
 /* An entry of verbs.def, which explains the fields. Of a GROUP, only `group` is set. */

@@ -209,8 +209,7 @@ add_document_versions(json_t *best, const struct answers *answers)
                 "address", picture_text(m, "address"), "name", picture_text(m, "name"), "what",
                 json_sprintf("it has version %lld of the cluster's settings, but the latest "
                              "version is %lld", version, newest),
-                "do", "The member should catch up automatically. If it does not, run "
-                      "`hactl explain NODE` to see why."));
+                "do", named_text("The member should catch up automatically. If it does not, run `hactl explain NODE` to see why.")));
             /* clang-format on */
         }
     }
@@ -381,4 +380,13 @@ picture_primary_agent(const struct answers *answers)
         }
     }
     return NULL;
+}
+
+const char *
+picture_command(const json_t *o, const char *key)
+{
+    char shown[64];
+
+    (void)snprintf(shown, sizeof shown, "shown_%s", key);
+    return picture_text(o, json_object_get(o, shown) != NULL ? shown : key);
 }

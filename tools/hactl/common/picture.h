@@ -32,6 +32,9 @@ bool picture_bool(const json_t *json, const char *path);
 /* For tables and sentences: "?" for a key that is not there, which an agent of another version may
  * leave out; "" for null. A number is in one of several buffers that are used in turn. */
 const char *picture_word(const json_t *json, const char *path);
+
+/* A suggested command as it is shown: the agent's "shown_KEY" if there is one, or else KEY. */
+const char *picture_command(const json_t *o, const char *key);
 const char *picture_number(const json_t *json, const char *path);
 
 /* The first key that a page of /hawser/status lacks and hactl goes by; NULL = it has all. */

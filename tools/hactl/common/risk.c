@@ -18,7 +18,7 @@ risk_look_afresh(const struct context *c, const struct answers *answers)
         (void)snprintf(one.urls[0], sizeof one.urls[0], "%s", answers->at[i].url);
         client_send(&one, 0, "GET", "/hawser/at-risk", NULL, &a);
         if (json_is_false(json_object_get(a.json, "is_fresh"))) {
-            (void)fprintf(
+            named_fprintf(
                 c->err,
                 "hactl: warning: %s could not refresh its check of what would be lost, so more "
                 "data might be at risk than is shown. Run the command again before you decide\n",

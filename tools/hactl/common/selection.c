@@ -121,7 +121,7 @@ select_members(const struct change *ch,
         if (first < n_words || keeps_silent || picture_bool(m, "is_fresh")) {
             add(ch, answers, m, out);
         } else {
-            (void)fprintf(ch->context->err,
+            named_fprintf(ch->context->err,
                           "hactl: warning: skipping %s, because it does not respond\n",
                           picture_word(m, "name"));
         }
@@ -136,7 +136,7 @@ selection_make(struct change *ch, int n_words, bool keeps_silent, struct selecti
 
     memset(out, 0, sizeof *out);
     if (role_of(o->role) == ROLE_UNKNOWN) {
-        (void)fprintf(
+        named_fprintf(
             ch->context->err, "hactl: --role %s: unknown role; " ROLES_ADVICE "\n", o->role);
         return EXIT_USAGE;
     }

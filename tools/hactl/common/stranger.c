@@ -31,7 +31,7 @@ stranger_say(const struct answer *answer, const char *verb, char *out, size_t si
 
     if (stranger_knows_not(answer)) {
         ask_version(answer, version);
-        (void)snprintf(out,
+        named_snprintf(out,
                        size,
                        "the agent (version %s) does not support `hactl %s` of version %s. Update "
                        "the agent, or use the hactl from the agent's image",
@@ -41,13 +41,14 @@ stranger_say(const struct answer *answer, const char *verb, char *out, size_t si
         return true;
     }
     if (lacks != NULL) {
-        (void)snprintf(out,
-                       size,
-                       "the agent (version %s) does not report \"%s\", which hactl %s needs. Use "
-                       "the hactl from the agent's image",
-                       picture_word(answer->json, "agent.version"),
-                       lacks,
-                       HAWSER_VERSION);
+        (void)snprintf(
+            out,
+            size,
+            UNNAMED("the agent (version %s) does not report \"%s\", which hactl %s needs. Use "
+                    "the hactl from the agent's image"),
+            picture_word(answer->json, "agent.version"),
+            lacks,
+            HAWSER_VERSION);
         return true;
     }
     return false;
@@ -78,7 +79,7 @@ hactl_unreachable(const struct context *c, const struct answers *answers)
     for (size_t i = 0; i < answers->n; i++) {
         const struct answer *a = &answers->at[i];
 
-        (void)fprintf(c->err, "hactl: %s: %s\n", a->url, stranger_reason(c, a));
+        named_fprintf(c->err, "hactl: %s: %s\n", a->url, stranger_reason(c, a));
         status =
             stranger_knows_not(a) || a->status == 401 || a->status == 403 ? EXIT_REFUSED : status;
     }

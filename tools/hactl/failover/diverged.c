@@ -59,7 +59,7 @@ add_cases(struct change *ch, const struct answers *answers, const json_t *m, jso
         (void)json_array_append(cases, json_array_get(list, i));
     }
     if (page == NULL) {
-        (void)fprintf(ch->context->err,
+        named_fprintf(ch->context->err,
                       "hactl: this list may be incomplete, because hactl could not get the list of "
                       "saved commits from %s: %s\n",
                       picture_word(m, "name"),
@@ -143,7 +143,7 @@ print_cases(const json_t *cases, FILE *to)
         const json_t *c = json_array_get(cases, i);
 
         if (!picture_bool(c, "is_saved")) {
-            (void)fprintf(to,
+            named_fprintf(to,
                           "%s could not save its diverged commits (those that the new primary "
                           "never received): %s. Fix the cause, or permanently delete those commits "
                           "with: hactl diverged discard %s\n",
@@ -154,7 +154,7 @@ print_cases(const json_t *cases, FILE *to)
                           "Until then, %s does not rejoin the cluster as a standby.\n",
                           picture_word(c, "node"));
         } else if (picture_int(c, "data_bytes") != 0) {
-            (void)fprintf(
+            named_fprintf(
                 to, "To read the saved rows, run: hactl diverged open %s\n", picture_word(c, "id"));
         } else if (picture_text(c, "why_no_data")[0] != '\0') {
             (void)fprintf(to,
@@ -288,7 +288,7 @@ act(struct change *ch, const json_t *c, const char *action)
     const enum exit_status status = change_ask(ch, PATH, body, &reply);
 
     if (strcmp(action, "open") == 0) {
-        (void)snprintf(
+        named_snprintf(
             done,
             sizeof done,
             "The saved data is open, read-only. To query it, run on %s: psql -h %s -p 5432 -U %s\n"
@@ -360,7 +360,7 @@ verb_diverged(struct context *c)
     struct change ch;
 
     if (!is_usage_right(o, action)) {
-        (void)fputs("hactl: usage: hactl diverged [list], or show|discard|open|close CASE\n"
+        named_fputs("hactl: usage: hactl diverged [list], or show|discard|open|close CASE\n"
                     "CASE is an ID from the output of hactl diverged.\n",
                     c->err);
         return EXIT_USAGE;

@@ -51,7 +51,9 @@ enum exit_status
 verb_pause(struct context *c)
 {
     return set_pause(
-        c, true, "paused: failover and switchover are disabled until you run hactl resume");
+        c,
+        true,
+        named_text("paused: failover and switchover are disabled until you run hactl resume"));
 }
 
 enum exit_status

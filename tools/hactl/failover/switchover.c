@@ -52,10 +52,11 @@ choose(struct change *ch, const json_t *picture, struct move *move)
     }
     move->is_named = who != NULL;
     if (who == NULL && o->at_s != 0) { /* the agents choose when the time has come */
-        return has_primary || refuse(ch,
-                                     "",
-                                     "there is no primary, so you must specify the member that "
-                                     "should take over: hactl switchover NODE");
+        return has_primary ||
+               refuse(ch,
+                      "",
+                      named_text("there is no primary, so you must specify the member that should "
+                                 "take over: hactl switchover NODE"));
     }
     if (m == NULL && who != NULL) {
         selection_refuse(ch, picture, who);
@@ -66,8 +67,10 @@ choose(struct change *ch, const json_t *picture, struct move *move)
             ch,
             "",
             has_primary
-                ? "no standby is replicating from the primary. To see why, run: hactl status"
-                : "no standby is eligible to become the primary. To see why, run: hactl status");
+                ? named_text(
+                      "no standby is replicating from the primary. To see why, run: hactl status")
+                : named_text("no standby is eligible to become the primary. To see why, run: hactl "
+                             "status"));
     }
     (void)snprintf(move->to, sizeof move->to, "%s", picture_text(m, "address"));
     (void)snprintf(move->to_name, sizeof move->to_name, "%s", picture_word(m, "name"));
@@ -77,11 +80,11 @@ choose(struct change *ch, const json_t *picture, struct move *move)
                    has_primary && picture_bool(m, "is_barred_by_damage") ? picture_text(m, "damage")
                                                                          : "");
     if (picture_bool(m, "is_reader") && !members_lists_voter(picture, move->to)) {
-        return refuse(
-            ch,
-            move->to,
-            " is a reader (a member without a vote), so it cannot become the primary. First move "
-            "it from READER_IPS to REPLICAS_IP, or make it a voter with hactl members add");
+        return refuse(ch,
+                      move->to,
+                      named_text(" is a reader (a member without a vote), so it cannot become the "
+                                 "primary. First move it from READER_IPS to REPLICAS_IP, or make "
+                                 "it a voter with hactl members add"));
     }
     return strcmp(picture_text(m, "kind"), "database") == 0 ||
            refuse(ch,
@@ -98,11 +101,16 @@ is_allowed(struct change *ch, const json_t *picture, const struct move *move)
     if (o->leader != NULL && (move->from[0] == 0 || picture_member(picture, o->leader) !=
                                                         picture_member(picture, move->from))) {
         return refuse(
-            ch, o->leader, " is not the current primary. To see which member is, run: hactl list");
+            ch,
+            o->leader,
+            named_text(" is not the current primary. To see which member is, run: hactl list"));
     }
     if (picture_bool(picture, "is_paused")) {
         return refuse(
-            ch, "", "failover and switchover are paused. To enable them, first run: hactl resume");
+            ch,
+            "",
+            named_text(
+                "failover and switchover are paused. To enable them, first run: hactl resume"));
     }
     if (move->damage[0] != 0 && strcmp(move->from, move->to) != 0 && o->at_s == 0 &&
         !(o->is_forced && move->is_named)) {
@@ -191,7 +199,7 @@ accept_damage(struct change *ch, const struct move *move)
     const struct agents all = c->agents;
     char address[64];
 
-    (void)fprintf(c->err, "hactl: warning: %s has damaged data: %s\n", move->to_name, move->damage);
+    named_fprintf(c->err, "hactl: warning: %s has damaged data: %s\n", move->to_name, move->damage);
     const enum exit_status status = change_speak_to(ch, move->to, address)
                                         ? change_post(ch, "/hawser/accept-damage", NULL)
                                         : EXIT_UNREACHABLE;

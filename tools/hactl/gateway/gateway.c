@@ -192,7 +192,7 @@ forget_vanished(struct context *c)
     char done[128];
 
     if (strcmp(c->options.words[0], "forget") != 0) {
-        (void)fputs("hactl: usage: hactl gateway [forget]\n", c->err);
+        named_fputs("hactl: usage: hactl gateway [forget]\n", c->err);
         return EXIT_USAGE;
     }
     enum exit_status status = change_init(&ch, c);
@@ -244,14 +244,15 @@ verb_gateway(struct context *c)
     is_well = render_expected(c, expected) && is_well;
     if (json_array_size(gateways) + json_array_size(poolers) + json_array_size(expected) == 0) {
         is_well = false;
-        (void)fprintf(
-            c->err,
-            "hactl: the agents know of no gateway. If you use Pgpool-II, check PGPOOL_HOSTS\n");
+        (void)fprintf(c->err,
+                      named_format("hactl: the agents know of no gateway. If you use Pgpool-II, "
+                                   "check PGPOOL_HOSTS\n"));
     } else if (!is_asked) {
         (void)fprintf(
             c->err,
-            "hactl: the gateways cannot be checked, because the agents have not elected a "
-            "coordinator (Raft leader), which monitors them. To see why, run: hactl status\n");
+            named_format(
+                "hactl: the gateways cannot be checked, because the agents have not elected a "
+                "coordinator (Raft leader), which monitors them. To see why, run: hactl status\n"));
     }
     status = is_well && is_asked && are_all_right(gateways) ? EXIT_YES : EXIT_NO;
     answers_free(&answers);

@@ -291,8 +291,8 @@ query_ask(PGconn *conn, const char *sql, json_t **result, struct err *err)
                   HA_EFAILED,
                   PQerrorMessage(conn)[0] != 0
                       ? PQerrorMessage(conn)
-                      : "the input contains no SQL statement, or a COPY statement, which hactl "
-                        "query does not support. For COPY, use psql");
+                      : named_text("the input contains no SQL statement, or a COPY statement, "
+                                   "which hactl query does not support. For COPY, use psql"));
     }
     PQclear(r);
     return rc;
@@ -332,7 +332,7 @@ query_member(struct context *c, const json_t *picture, const char *sql)
     json_t *result = NULL;
 
     if (member == NULL || query_run(c, picture, member, sql, &result, &err) != HA_OK) {
-        (void)fprintf(c->err, "hactl: %s\n", err.text);
+        named_fprintf(c->err, "hactl: %s\n", err.text);
         return err.code == HA_EINVAL         ? EXIT_USAGE
                : err.code == HA_EUNREACHABLE ? EXIT_UNREACHABLE
                                              : EXIT_NO;
@@ -356,7 +356,7 @@ verb_query(struct context *c)
     size_t len = 0;
 
     if ((o->command == NULL) == (o->file == NULL)) {
-        (void)fputs("hactl: usage: hactl query --command SQL, or hactl query --file FILE\n",
+        named_fputs("hactl: usage: hactl query --command SQL, or hactl query --file FILE\n",
                     c->err);
         return EXIT_USAGE;
     }

@@ -119,7 +119,7 @@ show(struct context *c, json_t *activity, const char *name)
         is_known |= name != NULL && keep_application(json_array_get(servers, i), name);
     }
     if (!is_known && n_failed < json_array_size(servers)) {
-        (void)fputs("hactl: there is no database and no connected role with that name. To see all "
+        named_fputs("hactl: there is no database and no connected role with that name. To see all "
                     "applications, run: hactl activity\n",
                     c->err);
         return EXIT_USAGE;
@@ -145,7 +145,7 @@ verb_activity(struct context *c)
         return status;
     }
     if (!client_can_operate(&c->agents)) {
-        (void)fputs("hactl: the activity includes the texts of statements, so it needs the "
+        named_fputs("hactl: the activity includes the texts of statements, so it needs the "
                     "operator secret. Set HA_OPERATOR_SECRET_FILE\n",
                     c->err);
         return EXIT_REFUSED;

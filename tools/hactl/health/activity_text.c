@@ -85,7 +85,7 @@ static void
 print_command(const struct printer *p, const char *purpose, const json_t *row)
 {
     if (picture_text(row, "command")[0] != '\0') {
-        (void)fprintf(p->out, "    %s: %s\n", purpose, picture_text(row, "command"));
+        (void)fprintf(p->out, "    %s: %s\n", purpose, picture_command(row, "command"));
     }
 }
 
@@ -346,7 +346,7 @@ activity_text_print(const struct context *c, const json_t *servers)
                           picture_text(server, "error"));
         } else {
             print_server(&p, server);
-            enable = enable[0] != '\0' ? enable : picture_text(server, "enable_command");
+            enable = enable[0] != '\0' ? enable : picture_command(server, "enable_command");
         }
     }
     if (enable[0] != '\0') {

@@ -83,7 +83,7 @@ verb_notify(struct context *c)
     char done[1024] = "";
 
     if (strcmp(c->options.words[0], "test") != 0) {
-        (void)fputs("hactl: usage: hactl notify test\n", c->err);
+        named_fputs("hactl: usage: hactl notify test\n", c->err);
         return EXIT_USAGE;
     }
     enum exit_status status = change_init(&ch, c);
@@ -153,7 +153,7 @@ verb_mute(struct context *c)
     if (c->options.n_words != 2 ||
         (strcmp(c->options.words[1], "off") != 0 &&
          !config_parse_seconds(c->options.words[1], MUTE_MAX_S, &seconds))) {
-        (void)fputs("hactl: mute needs a finding code and a duration of up to one year (such as "
+        named_fputs("hactl: mute needs a finding code and a duration of up to one year (such as "
                     "30min, 4h or 7d), or a code and \"off\". Example: hactl mute member_lost 4h\n",
                     c->err);
         return EXIT_USAGE;
@@ -171,6 +171,7 @@ verb_mute(struct context *c)
     return change_report(
         &ch,
         status,
-        seconds == 0 ? "notifications for this finding are no longer muted"
-                     : "notifications for this finding are muted; hactl status still shows it");
+        seconds == 0
+            ? "notifications for this finding are no longer muted"
+            : named_text("notifications for this finding are muted; hactl status still shows it"));
 }

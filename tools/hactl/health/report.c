@@ -120,14 +120,15 @@ verb_report(struct context *c)
 
     if (environment_all_secrets(&secrets, &err) != HA_OK &&
         environment_secrets(&secrets, &err) != HA_OK) {
-        (void)fprintf(c->err, "hactl: %s\n", err.text);
+        named_fprintf(c->err, "hactl: %s\n", err.text);
         return EXIT_USAGE;
     }
     (void)uname(&host);
     json_t *report = json_pack(
         "{s:[o]}",
         "report",
-        json_sprintf("hactl %s on Linux %s, %s", HAWSER_VERSION, host.release, host.machine));
+        json_sprintf(
+            UNNAMED("hactl %s on Linux %s, %s"), HAWSER_VERSION, host.release, host.machine));
     const bool is_reached = add_section(report, c, &SECTIONS[0], &secrets) != EXIT_UNREACHABLE;
 
     for (size_t i = 1; is_reached && i < HA_COUNT_OF(SECTIONS); i++) {

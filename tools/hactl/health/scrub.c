@@ -118,7 +118,7 @@ print_notes(FILE *out, const json_t *row)
     const long long orphan_bytes = picture_int(row, "orphan_bytes");
 
     if (orphan_bytes > 0) {
-        (void)fprintf(out,
+        named_fprintf(out,
                       "%s has %lld MB of leftover files that belong to no table. They only waste "
                       "disk space, and that machine's log lists them. To remove them, run: hactl "
                       "scrub remove-orphans --wait\n",
@@ -126,7 +126,7 @@ print_notes(FILE *out, const json_t *row)
                       ((orphan_bytes - 1) >> 20) + 1);
     }
     if (picture_bool(row, "has_unchecked_orphans")) {
-        (void)fprintf(out,
+        named_fprintf(out,
                       "The last scrub of %s did not check or remove some files, because they may "
                       "belong to a transaction that was still open on the primary. Repeat the "
                       "scrub when that transaction has ended. To list open transactions, run:\n"
@@ -246,7 +246,7 @@ ask_members(struct context *c, const char *path, bool is_start)
     const bool is_removal = strcmp(o->words[0], "remove-orphans") == 0;
     struct selection members;
     struct change ch;
-    char done[sizeof members.names + 80];
+    char done[sizeof members.names + 80 + COMMAND_NAME_MAX];
     enum exit_status status = change_init(&ch, c);
 
     /* A selection reads the names from the first word on. */
@@ -267,7 +267,7 @@ ask_members(struct context *c, const char *path, bool is_start)
                    sizeof done,
                    "%s: %s",
                    members.names,
-                   is_start ? "scrub requested. To see its progress, run: hactl scrub"
+                   is_start ? named_text("scrub requested. To see its progress, run: hactl scrub")
                             : "the scrub is canceled");
     return change_report(&ch, status, done);
 }
@@ -288,7 +288,7 @@ verb_scrub(struct context *c)
         return ask_members(c, "/hawser/scrub/cancel", false);
     }
     if (action != NULL) {
-        (void)fputs(
+        named_fputs(
             "hactl: usage: hactl scrub, or hactl scrub start|cancel|remove-orphans [NODE...]\n",
             c->err);
         return EXIT_USAGE;

@@ -7,6 +7,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "base/command_name.h"
 #include "base/path.h"
 #include "tools/hactl/common/environment.h"
 #include "tools/hactl/common/picture.h"
@@ -37,7 +38,7 @@ find(struct checker *k, const char *level, const char *fmt, ...)
     va_list args;
 
     va_start(args, fmt);
-    json_t *text = json_vsprintf(fmt, args);
+    json_t *text = json_vsprintf(named_format(fmt), args);
 
     va_end(args);
     json_t *finding = json_pack(
@@ -88,11 +89,13 @@ take_finding(struct checker *k, const json_t *row)
 static void
 find_login(struct checker *k, const struct source_server *v, const struct err *problem)
 {
-    static const char *const ADVICE[][2] = {
+    const char *const advices[][2] = {
         {"does not support SSL", "set ssl = on on that server, or set HA_SOURCE_SSLMODE=disable"},
         {"pg_hba.conf",
-         "add the lines that `hactl import sql` prints to its pg_hba.conf, and reload it"},
-        {"password authentication", "set the role's password there, as `hactl import sql` shows"},
+         named_text(
+             "add the lines that `hactl import sql` prints to its pg_hba.conf, and reload it")},
+        {"password authentication",
+         named_text("set the role's password there, as `hactl import sql` shows")},
         {"channel binding", "its pg_hba.conf must use the method scram-sha-256 for this role"},
         {"walsender", "give the role the attribute REPLICATION"},
         {"WAL sender", "give the role the attribute REPLICATION"},
@@ -119,9 +122,9 @@ find_login(struct checker *k, const struct source_server *v, const struct err *p
              said);
         return;
     }
-    for (size_t i = HA_COUNT_OF(ADVICE); i > 0; i--) {
-        if (strstr(said, ADVICE[i - 1][0]) != NULL) {
-            advice = ADVICE[i - 1][1];
+    for (size_t i = HA_COUNT_OF(advices); i > 0; i--) {
+        if (strstr(said, advices[i - 1][0]) != NULL) {
+            advice = advices[i - 1][1];
             has_answered = true;
         }
     }
@@ -183,7 +186,7 @@ check_major(struct checker *k, const struct source_server *v)
              k->major,
              v->major,
              v->major > k->major ? ", or move the data with a dump"
-                                 : ", and run hactl upgrade after the import");
+                                 : named_text(", and run hactl upgrade after the import"));
     }
 }
 
@@ -329,7 +332,7 @@ take_database(struct checker *k, const json_t *row)
         for_each_row(k, conn, CHECK_GLIBC, take_glibc);
         for_each_row(k, conn, CHECK_FUNCTIONS, take_library);
         for_each_row(k, conn, CHECK_UNLOGGED, take_unlogged);
-        for_each_row(k, conn, CHECK_ICU, take_finding);
+        for_each_row(k, conn, named_sql(CHECK_ICU), take_finding);
     }
     query_close(conn);
 }
@@ -374,7 +377,7 @@ check_head(struct checker *k, const struct source_server *head)
         for_each_row(k, head->conn, CHECK_ROOM, take_finding);
     }
     for_each_row(k, head->conn, CHECK_SUPERUSERS, take_superusers);
-    for_each_row(k, head->conn, CHECK_SETTINGS, take_finding);
+    for_each_row(k, head->conn, named_sql(CHECK_SETTINGS), take_finding);
     for_each_row(k, head->conn, CHECK_PRELOADED, take_library);
     for_each_row(k, head->conn, CHECK_PATHS, take_path);
     for_each_row(k, head->conn, CHECK_DATABASES, take_database);
@@ -462,7 +465,7 @@ check_print(const struct check *check, const struct source *source, FILE *to)
         }
     }
     if (check->needs_dump && head != NULL) {
-        (void)fprintf(
+        named_fprintf(
             to,
             "This database cannot be imported through replication. Move it with a dump instead:\n"
             "  1. Deploy this cluster again, with empty volumes and without STANDBY_OF.\n"

@@ -190,19 +190,19 @@ confirm(struct cutover *o, char done[SITE_DONE_MAX])
 {
     struct change *ch = &o->change;
     char why[sizeof ch->text] = "it has written more WAL";
-    char evidence[300];
+    char evidence[300 + COMMAND_NAME_MAX];
 
-    (void)snprintf(evidence,
-                   sizeof evidence,
-                   "%s: the source %.60s is read-only, and this cluster has applied all of its "
-                   "changes up to its shutdown at %u:%s%s",
-                   o->check.n_unlogged == 0
-                       ? "no data was lost"
-                       : "unlogged tables are empty, but no other data was lost",
-                   o->end.address,
-                   o->end.timeline,
-                   o->end.lsn_text,
-                   o->check.needs_reindex ? ". Run hactl reindex before clients write" : "");
+    (void)snprintf(
+        evidence,
+        sizeof evidence,
+        "%s: the source %.60s is read-only, and this cluster has applied all of its "
+        "changes up to its shutdown at %u:%s%s",
+        o->check.n_unlogged == 0 ? "no data was lost"
+                                 : "unlogged tables are empty, but no other data was lost",
+        o->end.address,
+        o->end.timeline,
+        o->end.lsn_text,
+        o->check.needs_reindex ? named_text(". Run hactl reindex before clients write") : "");
     ch->until_ms = client_now_ms() + PROMOTION_MS;
     if (site_wait_promoted(ch, o->end.lsn - 1, evidence, done) != EXIT_YES) {
         return EXIT_NO;
@@ -241,7 +241,7 @@ cutover_run(struct context *c, struct source *source)
     status = prepare(&o);
     json_decref(o.check.findings);
     if (status == EXIT_YES && source_head(source)->is_primary) {
-        (void)fprintf(c->err,
+        named_fprintf(c->err,
                       "hactl: all checks passed. Waiting for you to make %s read-only: " HOW "\n",
                       source_head(source)->address);
         (void)fflush(c->err);

@@ -105,7 +105,7 @@ print_status_text(const json_t *status, FILE *to)
                       "Source %s: %s; %s%s\n",
                       picture_text(v, "address"),
                       picture_text(v, "state"),
-                      has_lsn ? "its WAL ends at " : "hactl cannot query this server: ",
+                      has_lsn ? "its WAL ends at " : named_text("hactl cannot query this server: "),
                       picture_text(v, has_lsn ? "lsn" : "problem"));
     }
     (void)fprintf(to, "This cluster: %s\n", picture_text(status, "cluster"));
@@ -138,7 +138,8 @@ print_status(struct context *c, struct source *source, const json_t *picture)
         "cluster",
         !is_following ? "is not replicating from another cluster"
         : leader == NULL
-            ? "has no member that replicates from the source; to see why, run hactl status"
+            ? named_text(
+                  "has no member that replicates from the source; to see why, run hactl status")
             : picture_text(leader, "why"));
 
     if (has_lag) {
@@ -187,7 +188,7 @@ verb_import(struct context *c)
     if (!(is_check || is_status || is_cutover || strcmp(step, "sql") == 0) ||
         (!is_check && (o->uri.user != NULL || o->query.asks_password)) ||
         (!is_status && o->watch_ms != 0) || (!is_cutover && o->is_waiting)) {
-        (void)fputs("hactl: usage: hactl import sql, check [--user ROLE] [--password], status "
+        named_fputs("hactl: usage: hactl import sql, check [--user ROLE] [--password], status "
                     "[--watch], or cutover [--wait]\n",
                     c->err);
         return EXIT_USAGE;
@@ -195,7 +196,7 @@ verb_import(struct context *c)
     if (source_open(c, &source, &err) == HA_OK) {
         status = run_step(c, &source, step);
     } else {
-        (void)fprintf(c->err, "hactl: %s\n", err.text);
+        named_fprintf(c->err, "hactl: %s\n", err.text);
     }
     source_close(&source);
     return status;

@@ -32,7 +32,7 @@ prepare(struct context *c, size_t *tail)
 
     if (wanted != NULL &&
         (strlen(wanted) > TAIL_DIGITS_MAX || !number_parse(wanted, SIZE_MAX, &n_lines))) {
-        (void)fprintf(c->err, "hactl: --tail %s: expected a number of lines\n", wanted);
+        named_fprintf(c->err, "hactl: --tail %s: expected a number of lines\n", wanted);
         return EXIT_USAGE;
     }
     *tail = (size_t)n_lines;

@@ -34,7 +34,7 @@ verb_reload(struct context *c)
     struct change ch;
 
     if (c->options.n_words == 0 && c->options.role == NULL) {
-        (void)fputs("hactl: usage: hactl reload NODE..., or hactl reload --role any\n", c->err);
+        named_fputs("hactl: usage: hactl reload NODE..., or hactl reload --role any\n", c->err);
         return EXIT_USAGE;
     }
     enum exit_status worst = change_init(&ch, c);
@@ -142,13 +142,12 @@ reinit(struct change *ch, const struct selected *member)
     if (status == EXIT_YES && is_waiting) {
         status = wait_for_copy(ch, member, started);
     }
-    return node_report(
-        ch,
-        member,
-        status,
-        is_waiting
-            ? "its data was replaced with a new copy, and it is replicating"
-            : "its data is being replaced with a new copy (for the progress, run hactl status)");
+    return node_report(ch,
+                       member,
+                       status,
+                       is_waiting ? "its data was replaced with a new copy, and it is replicating"
+                                  : named_text("its data is being replaced with a new copy (for "
+                                               "the progress, run hactl status)"));
 }
 
 enum exit_status
@@ -163,7 +162,7 @@ verb_reinit(struct context *c)
         return status;
     }
     if (members.is_whole) {
-        (void)fputs("hactl: specify the standby to rebuild: hactl reinit [CLUSTER] NODE...\n",
+        named_fputs("hactl: specify the standby to rebuild: hactl reinit [CLUSTER] NODE...\n",
                     c->err);
         return EXIT_USAGE;
     }

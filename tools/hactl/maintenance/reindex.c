@@ -103,7 +103,7 @@ repair(struct target *t, json_t *database)
         }
     }
     if (rc != HA_OK) {
-        (void)fprintf(c->err,
+        named_fprintf(c->err,
                       "hactl: %s: %s. Fix the cause, and then run hactl reindex again\n",
                       first_text(name),
                       err.text);
@@ -126,7 +126,7 @@ repair_all(struct context *c, const json_t *picture)
 
     if (leader[0] == 0 ||
         query_run(c, picture, t.primary, SAFE SQL_OPEN_DATABASES, &list, &err) != HA_OK) {
-        (void)fprintf(c->err, "hactl: %s\n", err.text);
+        named_fprintf(c->err, "hactl: %s\n", err.text);
         return err.code == HA_EUNREACHABLE ? EXIT_UNREACHABLE : EXIT_NO;
     }
     json_t *rows = json_object_get(list, "rows");

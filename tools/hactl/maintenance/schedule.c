@@ -24,7 +24,7 @@ enum exit_status
 schedule_switchover(struct change *ch, const char *from, const char *to)
 {
     char at[TIMESTAMP_MAX];
-    char done[256];
+    char done[256 + COMMAND_NAME_MAX];
 
     timestamp_format(ch->context->options.at_s, at);
     const char *candidate = to[0] != 0 ? to : "the best standby";
@@ -38,7 +38,7 @@ schedule_switchover(struct change *ch, const char *from, const char *to)
                              "candidate", to[0] != 0 ? to : NULL, "replace", true);
     /* clang-format on */
 
-    (void)snprintf(done,
+    named_snprintf(done,
                    sizeof done,
                    "scheduled: a switchover to %s at %s. To cancel it, run: hactl flush switchover",
                    candidate,
@@ -52,7 +52,7 @@ schedule_restarts(struct change *ch, const struct selection *members, json_t *co
     const struct options *o = &ch->context->options;
     enum exit_status status = EXIT_YES;
     char at[TIMESTAMP_MAX];
-    char done[400];
+    char done[400 + COMMAND_NAME_MAX];
 
     timestamp_format(o->at_s, at);
     change_say_risk(ch);
@@ -66,15 +66,15 @@ schedule_restarts(struct change *ch, const struct selection *members, json_t *co
                       members->at[i].address);
         /* clang-format on */
         if (status != EXIT_YES) {
-            (void)fprintf(ch->context->err,
+            named_fprintf(ch->context->err,
                           "hactl: the restart of %s could not be scheduled%s\n",
                           members->at[i].name,
                           i == 0 ? ""
-                                 : ". The machines that come before it in the list will restart as "
-                                   "scheduled (see hactl status)");
+                                 : named_text(". The machines that come before it in the list will "
+                                              "restart as scheduled (see hactl status)"));
         }
     }
-    (void)snprintf(done,
+    named_snprintf(done,
                    sizeof done,
                    "scheduled: a restart of %s at %s. To cancel it, run: hactl flush restart",
                    members->names,
@@ -161,7 +161,7 @@ verb_flush(struct context *c)
     struct change ch;
 
     if (strcmp(action, "restart") != 0 && strcmp(action, "switchover") != 0) {
-        (void)fputs("hactl: usage: hactl flush switchover, or hactl flush [NODE...] restart\n",
+        named_fputs("hactl: usage: hactl flush switchover, or hactl flush [NODE...] restart\n",
                     c->err);
         return EXIT_USAGE;
     }

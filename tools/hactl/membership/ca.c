@@ -29,7 +29,7 @@ print_fingerprints(const struct trust_material *material, FILE *to)
 
         if (X509_digest(sk_X509_value(material->cas, i), EVP_sha256(), digest, &len) == 1 &&
             OPENSSL_buf2hexstr_ex(text, sizeof text, NULL, digest, len, ':') == 1) {
-            (void)fprintf(
+            named_fprintf(
                 to,
                 "hactl: could not verify this CA certificate. Before you trust it, compare its "
                 "SHA-256 fingerprint with the output of hactl ca on a member: %s\n",
@@ -88,7 +88,7 @@ verb_certificate(struct context *c)
     char *pem = client_issue(c->agents.client, c->options.words[0], &err);
 
     if (pem == NULL) {
-        (void)fprintf(c->err, "hactl: %s\n", err.text);
+        named_fprintf(c->err, "hactl: %s\n", err.text);
         return EXIT_USAGE;
     }
     print_pem(c, "certificate", pem);

@@ -103,11 +103,11 @@ say_of_node(struct context *c, const char *path, const char *outcome)
 enum exit_status
 verb_expel(struct context *context)
 {
-    return say_of_node(
-        context,
-        "/hawser/expel",
-        "is expelled. It still has the cluster's passwords and secrets, so rotate all of them now. "
-        "If you had chosen it as the primary, choose another member with hactl switchover");
+    return say_of_node(context,
+                       "/hawser/expel",
+                       named_text("is expelled. It still has the cluster's passwords and secrets, "
+                                  "so rotate all of them now. If you had chosen it as the primary, "
+                                  "choose another member with hactl switchover"));
 }
 
 enum exit_status

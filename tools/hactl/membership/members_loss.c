@@ -14,7 +14,7 @@ say_kept(const json_t *picture, const char *address, FILE *to)
         const json_t *d = json_array_get(drift, i);
 
         if (picture_bool(d, "is_diverged") && strcmp(picture_text(d, "address"), address) == 0) {
-            (void)fprintf(
+            named_fprintf(
                 to,
                 "Without %s, you lose the commits that it saved after a failover, which the "
                 "current primary does not have: %s. To inspect them first, run: hactl diverged\n",

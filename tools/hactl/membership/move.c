@@ -248,7 +248,7 @@ members_move(struct context *c)
 
     if (move_plan_read(c->options.words + 1, (size_t)c->options.n_words - 1, &m.plan, &err) !=
         HA_OK) {
-        (void)fprintf(c->err, "hactl: members move: %s\n", err.text);
+        named_fprintf(c->err, "hactl: members move: %s\n", err.text);
         return EXIT_USAGE;
     }
     enum exit_status status = change_init(&m.change, c);

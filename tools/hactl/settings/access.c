@@ -48,7 +48,7 @@ await_nodes(const struct change *ch, int64_t version)
         render_access_problems(&polling.answers, ch->context->err) == 0 && late == NULL;
 
     if (late != NULL) {
-        (void)fprintf(ch->context->err,
+        named_fprintf(ch->context->err,
                       "hactl: %s has not applied the new lines yet, so it still uses the old ones. "
                       "To see why, run: hactl status\n",
                       late);
@@ -169,7 +169,7 @@ load(const struct context *c, size_t n_lines, json_t *changes, json_t *numbers)
     }
     free(text);
     if (faults.code != HA_OK) {
-        (void)fprintf(c->err, "hactl: %s: %s\n", path, faults.text);
+        named_fprintf(c->err, "hactl: %s: %s\n", path, faults.text);
     }
     return faults.code == HA_OK;
 }
@@ -209,7 +209,7 @@ add(const struct context *c, const json_t *lines, json_t *changes)
     const size_t hidden_by = is_hba(c) ? hba_rule_hidden_by(lines, n_before, line) : 0;
 
     if (hidden_by != 0) {
-        (void)fprintf(
+        named_fprintf(
             c->err,
             "hactl: warning: the new rule has no effect, because earlier rules already match all "
             "of its clients. To put it before them, run: hactl hba insert %zu 'LINE'\n",
@@ -224,7 +224,7 @@ warn_of_default_rule(const struct context *c, const json_t *changes)
     const char *who = is_hba(c) ? hba_rule_unmatched(changes) : NULL;
 
     if (who != NULL) {
-        (void)fprintf(c->err,
+        named_fprintf(c->err,
                       "hactl: warning: %s that match none of these rules, including remote ones, "
                       "can still log in with a password. To reject them, run: hactl hba add 'host "
                       "all all all reject'\n",
@@ -251,7 +251,7 @@ read_command(const struct context *c, const json_t *lines, json_t *changes, json
     } else if (is_command(o, "remove", 2) && has_number) {
         append_change(changes, o->verb, number, NULL);
     } else {
-        (void)fprintf(
+        named_fprintf(
             c->err,
             "hactl: usage: hactl %s [add 'LINE' | insert N 'LINE' | remove N | load FILE]\n",
             o->verb);

@@ -40,7 +40,7 @@ adopt_warn_of_overrides(struct change *ch)
 
         for (size_t i = 0; i < json_array_size(rows); i++) {
             if (is_chosen(&ch->context->options, json_array_get(rows, i))) {
-                (void)fprintf(ch->context->err,
+                named_fprintf(ch->context->err,
                               "hactl: warning: on %s, a value set with ALTER SYSTEM overrides %s. "
                               "To use the cluster's value, run ALTER SYSTEM RESET there\n",
                               picture_text(a->json, "address"),
@@ -102,7 +102,7 @@ find_values(struct change *ch, const char *scope, json_t *values)
         if (is_in_scope(o, scope, &answers.at[i])) {
             status = collect(ch, answers.at[i].json, values) ? EXIT_YES : EXIT_REFUSED;
         } else if (answers.at[i].status != 200 && o->on == NULL) {
-            (void)fprintf(ch->context->err,
+            named_fprintf(ch->context->err,
                           "hactl: warning: %s does not respond, so its ALTER SYSTEM settings stay "
                           "as they are\n",
                           answers.at[i].url);

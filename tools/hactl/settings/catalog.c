@@ -47,7 +47,8 @@ state_of(const json_t *primary, const char *section, const char *name)
             return picture_word(p, "why");
         }
     }
-    return primary != NULL ? AS_DECLARED : "no primary has confirmed it yet; see hactl status";
+    return primary != NULL ? AS_DECLARED
+                           : named_text("no primary has confirmed it yet; see hactl status");
 }
 
 static enum exit_status
@@ -139,7 +140,7 @@ join_options(const struct context *c, const char *section)
     }
     REQUIRE(fclose(to) == 0, "there is memory");
     if (err.code != HA_OK) {
-        (void)fprintf(c->err, "hactl: %s\n", err.text);
+        named_fprintf(c->err, "hactl: %s\n", err.text);
         free(value);
         return NULL;
     }
@@ -166,7 +167,7 @@ declare(struct change *ch, const char *section, const char *value)
         const char *state = state_of(primary, section, name);
 
         if (strcmp(state, AS_DECLARED) != 0) {
-            (void)fprintf(c->err, "hactl: %s \"%s\": %s\n", section, name, state);
+            named_fprintf(c->err, "hactl: %s \"%s\": %s\n", section, name, state);
             status = EXIT_NO;
         }
         json_decref(primary);
@@ -204,7 +205,7 @@ run(struct context *c, const char *section)
     int64_t version = 0;
 
     if (o->n_words != 0 && !is_set && (o->n_words != 2 || strcmp(o->words[0], "unset") != 0)) {
-        (void)fprintf(
+        named_fprintf(
             c->err, "hactl: usage: hactl %s [set NAME OPTION... | unset NAME]\n", o->verb);
         return EXIT_USAGE;
     }

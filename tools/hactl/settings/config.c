@@ -127,7 +127,7 @@ read_patronis(const char *path, FILE *err_out)
 
     for (size_t i = 0; i < HA_COUNT_OF(TIMERS); i++) {
         if (json_object_del(config, TIMERS[i]) == 0) {
-            (void)fprintf(err_out,
+            named_fprintf(err_out,
                           "hactl: warning: %s: %s is ignored, because Hawser derives its intervals "
                           "from ttl. You can remove it\n",
                           path,
@@ -138,7 +138,7 @@ read_patronis(const char *path, FILE *err_out)
         if (picture_bool(parameters, ALWAYS_ON[i]) ||
             strcmp(picture_text(parameters, ALWAYS_ON[i]), "on") == 0) {
             (void)json_object_del(parameters, ALWAYS_ON[i]);
-            (void)fprintf(
+            named_fprintf(
                 err_out,
                 "hactl: warning: %s: %s is ignored, because it is always on. You can remove it\n",
                 path,
@@ -160,7 +160,7 @@ wanted_by_options(const struct context *c, const json_t *page)
         json_t *patch = i < 0 ? read_patronis(o->apply_file, c->err) : patch_of(&o->edits[i]);
 
         if (patch == NULL) {
-            (void)fputs(i < 0 ? ""
+            named_fputs(i < 0 ? ""
                               : "hactl: a name or a value is not UTF-8. Switch your terminal or "
                                 "file to UTF-8, and try again\n",
                         c->err);
@@ -245,7 +245,7 @@ put(struct change *ch, const json_t *body, json_t **refusal)
             *refusal = json_incref(a.json);
         }
         if (status == EXIT_YES && picture_text(a.json, "hawser.warning")[0] != 0) {
-            (void)fprintf(
+            named_fprintf(
                 ch->context->err, "hactl: warning: %s\n", picture_text(a.json, "hawser.warning"));
         }
         answer_free(&a);
@@ -310,7 +310,7 @@ warn_of_ttl(const json_t *page, const json_t *wanted, FILE *err)
     const char *cost = patroni_file_cost("HA_LEASE_MS", ttl);
 
     if (cost != NULL && picture_int(wanted, "ttl") > picture_int(page, "ttl")) {
-        (void)fprintf(err, "hactl: warning: ttl=%s: %s\n", ttl, cost);
+        named_fprintf(err, "hactl: warning: ttl=%s: %s\n", ttl, cost);
     }
 }
 
@@ -357,7 +357,7 @@ verb_edit_config(struct context *c)
     }
     status = wanted == NULL ? EXIT_USAGE : change_to(&ch, page, wanted, origin);
     if (status == EXIT_REFUSED && (o->apply_file != NULL || o->replace_file != NULL)) {
-        (void)fprintf(c->err,
+        named_fprintf(c->err,
                       "hactl: to import the compatible settings and list the others, run: hactl "
                       "settings import %s\n",
                       o->apply_file != NULL ? o->apply_file : o->replace_file);
@@ -365,7 +365,7 @@ verb_edit_config(struct context *c)
     if (path[0] != 0 && status == EXIT_YES) {
         (void)unlink(path);
     } else if (path[0] != 0) {
-        (void)fprintf(c->err,
+        named_fprintf(c->err,
                       "hactl: your edits were saved. To try again, correct the file and run: hactl "
                       "edit-config --replace %s\n",
                       path);

@@ -132,7 +132,7 @@ document_scope(struct change *ch, char out[64])
 
     if (o->role != NULL &&
         (o->on != NULL || (strcmp(o->role, "primary") != 0 && strcmp(o->role, "standby") != 0))) {
-        (void)fputs("hactl: use only one of --role primary, --role standby and --on NODE\n",
+        named_fputs("hactl: use only one of --role primary, --role standby and --on NODE\n",
                     ch->context->err);
         return EXIT_USAGE;
     }
@@ -184,7 +184,7 @@ document_refuse(struct change *ch, const char *text)
     if (ch->context->options.is_json) {
         change_print_json(ch, json_pack("{s:b, s:s}", "done", false, "text", text));
     }
-    (void)fprintf(ch->context->err, "hactl: refused: %s\n", text);
+    named_fprintf(ch->context->err, "hactl: refused: %s\n", text);
     return EXIT_REFUSED;
 }
 
@@ -214,14 +214,13 @@ post_until_decided(struct change *ch, const json_t *body, struct answer *a)
         was_accepted |= a->status >= 500;
         may_be_pending |= a->status != 503 && !picture_bool(body, "dry_run");
         if (a->json != NULL || i == 0) {
-            change_note(
-                ch,
-                "%s: %.600s%s",
-                a->url,
-                a->json != NULL ? picture_text(a->json, "text") : a->error,
-                may_be_pending
-                    ? ". The change might still take effect, so check with: hactl settings history"
-                    : "");
+            change_note(ch,
+                        "%s: %.600s%s",
+                        a->url,
+                        a->json != NULL ? picture_text(a->json, "text") : a->error,
+                        may_be_pending ? named_text(". The change might still take effect, so "
+                                                    "check with: hactl settings history")
+                                       : "");
         }
         answer_free(a);
         if ((i + 1) % agents->n != 0) {
@@ -358,7 +357,7 @@ document_report(const struct context *c, const json_t *answer, bool has_diff)
     const char *version = picture_number(answer, "version");
 
     if (picture_text(answer, "warning")[0] != 0) {
-        (void)fprintf(c->err, "hactl: warning: %s\n", picture_text(answer, "warning"));
+        named_fprintf(c->err, "hactl: warning: %s\n", picture_text(answer, "warning"));
     }
     if (c->options.is_json) {
         render_json(answer, c->out);

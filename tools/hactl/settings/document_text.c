@@ -390,19 +390,24 @@ guess_kind(const char *line)
     const bool is_assigned = line[n + strspn(line + n, BLANKS)] == '=';
 
     if (line[n] == ':' || line[0] == '{' || strncmp(line, "---", 3) == 0) {
-        return HEADLESS
-            ". This looks like a Patroni YAML file. To import it, run: hactl settings import FILE";
+        return named_text(
+            HEADLESS
+            ". This looks like a Patroni YAML file. To import it, run: hactl settings import FILE");
     }
     if (!is_assigned && (strncmp(line, "host", 4) == 0 || strncmp(line, "local", 5) == 0)) {
-        return HEADLESS ". This looks like a pg_hba.conf. To load it, run: hactl hba load FILE";
+        return named_text(HEADLESS
+                          ". This looks like a pg_hba.conf. To load it, run: hactl hba load FILE");
     }
     if (is_exported(line) || (is_assigned && strspn(line, CAPITALS "_") == n)) {
-        return HEADLESS
-            ". This looks like a hawser.env. To use it, run: deploy/hawser deploy --env FILE";
+        return named_text(
+            HEADLESS
+            ". This looks like a hawser.env. To use it, run: deploy/hawser deploy --env FILE");
     }
-    return is_assigned ? HEADLESS ". This looks like a postgresql.conf. To import it, run `hactl "
-                                  "settings import FILE`, or set POSTGRESQL_CONF_FILE to its path"
-                       : HEADLESS;
+    return is_assigned
+               ? named_text(HEADLESS
+                            ". This looks like a postgresql.conf. To import it, run `hactl "
+                            "settings import FILE`, or set POSTGRESQL_CONF_FILE to its path")
+               : HEADLESS;
 }
 
 static const char *

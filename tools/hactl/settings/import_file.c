@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/command_name.h"
 #include "base/names.h"
 #include "base/system/conf_files.h"
 #include "tools/hactl/common/caller_file.h"
@@ -64,20 +65,21 @@ take_line(void *data, const struct conf_files_line *at)
     struct reading *r = data;
 
     if (at->is_absent &&
-        json_object_set_new(r->left_out,
-                            line->value,
-                            json_string("this included file does not exist where hactl is running. "
-                                        "Copy it there, or remove the include line")) == 0) {
+        json_object_set_new(
+            r->left_out,
+            line->value,
+            json_string(named_text("this included file does not exist where hactl is running. Copy "
+                                   "it there, or remove the include line"))) == 0) {
         return;
     }
     if (fault == NULL &&
         json_object_set_new(r->parameters, line->name, json_string(line->value)) != 0) {
         fault = "it is not UTF-8";
     } else if (fault != NULL && names_contain("local host hostssl hostnossl", line->name)) {
-        fault = "this looks like a pg_hba.conf. To load it, run: hactl hba load FILE";
+        fault = named_text("this looks like a pg_hba.conf. To load it, run: hactl hba load FILE");
     }
     if (fault != NULL && r->n_faults++ < FAULTS_MAX) {
-        (void)fprintf(r->err_out,
+        named_fprintf(r->err_out,
                       "hactl: %s: line %u: %s\n",
                       at->included != NULL ? at->included : r->path,
                       line->number,
@@ -101,12 +103,14 @@ read_conf(const char *path, char *text, json_t *left_out, FILE *err_out)
 static json_t *
 read_yaml(const char *path, const char *text, FILE *err_out)
 {
-    struct err err = {.text = "expected YAML keys and values, as printed by hactl show-config"};
+    struct err err = {0};
     json_t *value = NULL;
 
+    (void)err_set(
+        &err, HA_EINVAL, "expected YAML keys and values, as printed by hactl show-config");
     if (yaml_text_parse(text, strlen(text), &value, &err) != HA_OK ||
         json_object_size(value) == 0) {
-        (void)fprintf(err_out, "hactl: %s: %s\n", path, err.text);
+        named_fprintf(err_out, "hactl: %s: %s\n", path, err.text);
         json_decref(value);
         return NULL;
     }

@@ -161,10 +161,11 @@ replace(const struct import_rules *im, const char *section, json_t *taken)
     if (n_gone > 0) {
         (void)json_array_append_new(
             im->warnings,
-            json_sprintf("the import removes existing rules of pg_%s that are not in the file (%zu "
-                         "in total). To get them back, use hactl settings revert",
-                         section,
-                         n_gone));
+            json_sprintf(
+                named_format("the import removes existing rules of pg_%s that are not in the file "
+                             "(%zu in total). To get them back, use hactl settings revert"),
+                section,
+                n_gone));
     }
     json_decref(kept);
     json_decref(declared);
@@ -221,9 +222,9 @@ take_hba(const struct import_rules *im, json_t *lines)
     warn_of_gateways(im, taken);
     warn(im,
          place == PATRONI_OF_BOOTSTRAP,
-         "the imported access rules may be incomplete. Patroni applied bootstrap.pg_hba only once, "
-         "after initdb's default rules for local clients, which are not imported. Compare the "
-         "output of hactl hba with the source's pg_hba.conf");
+         named_text("the imported access rules may be incomplete. Patroni applied bootstrap.pg_hba "
+                    "only once, after initdb's default rules for local clients, which are not "
+                    "imported. Compare the output of hactl hba with the source's pg_hba.conf"));
     (void)json_array_append_new(taken, document_change("add", "hba", NULL, NULL, LOCAL_END));
     (void)json_array_append_new(
         taken,
@@ -247,15 +248,16 @@ take_hba_if_in_force(const struct import_rules *im)
     json_decref(declared);
     warn(im,
          lines == NULL && n == 0,
-         "the file has no access rules, and by default every role can log in from any address with "
-         "its password. To use the source's rules, run hactl hba load pg_hba.conf, and then hactl "
-         "hba add '" HOST_END "'");
-    warn(im,
-         is_outranked,
-         "the file's pg_hba rules were skipped, so the access rules are unchanged. The current "
-         "rules were imported from a patroni.yml, and Patroni would prefer those too. To replace "
-         "them anyway, run hactl hba, remove the last rule (the one that rejects all other "
-         "clients) with hactl hba remove, and import this file again");
+         named_text("the file has no access rules, and by default every role can log in from any "
+                    "address with its password. To use the source's rules, run hactl hba load "
+                    "pg_hba.conf, and then hactl hba add '" HOST_END "'"));
+    warn(
+        im,
+        is_outranked,
+        named_text("the file's pg_hba rules were skipped, so the access rules are unchanged. The "
+                   "current rules were imported from a patroni.yml, and Patroni would prefer those "
+                   "too. To replace them anyway, run hactl hba, remove the last rule (the one that "
+                   "rejects all other clients) with hactl hba remove, and import this file again"));
     if (is_outranked) {
         (void)json_object_set_new(
             im->file->left_out,

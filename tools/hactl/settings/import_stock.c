@@ -69,22 +69,26 @@ import_stock_sift(const struct change *ch, const struct patroni_file *file, json
             json_t *why =
                 is_stock(s, present)
                     ? json_string("this is initdb's default value, which this cluster already has")
-                    : json_sprintf("%s is only initdb's default value, and would replace this "
-                                   "cluster's %s. To use it anyway, set it with hactl settings set",
-                                   value,
-                                   present);
+                    : json_sprintf(
+                          named_format(
+                              "%s is only initdb's default value, and would replace this cluster's "
+                              "%s. To use it anyway, set it with hactl settings set"),
+                          value,
+                          present);
 
             (void)json_object_set_new(file->left_out, s->name, why);
             (void)json_object_del(file->settings, s->name);
         } else if (!is_stock(s, present)) {
             (void)json_array_append_new(
                 warnings,
-                json_sprintf("the import changes %s from %s to %s, which is only PostgreSQL's "
-                             "default. To keep the earlier value, run: hactl settings unset %s",
-                             s->name,
-                             present,
-                             value,
-                             s->name));
+                json_sprintf(
+                    named_format(
+                        "the import changes %s from %s to %s, which is only PostgreSQL's default. "
+                        "To keep the earlier value, run: hactl settings unset %s"),
+                    s->name,
+                    present,
+                    value,
+                    s->name));
         }
     }
     polling_end(&polling);

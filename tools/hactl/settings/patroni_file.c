@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/api/patroni/patroni_keys.h"
+#include "base/command_name.h"
 #include "base/conf_line.h"
 #include "base/memory.h"
 #include "base/names.h"
@@ -32,10 +33,10 @@ static const struct key_note KEYS[] = {
      "postgresql.use_unix_socket*", "names, addresses, paths and the log are set in hawser.env"},
     {"watchdog",
      "Hawser needs no watchdog, because a module in PostgreSQL blocks writes on an old primary"},
-    {"tags", "tags apply to a single member; set them with hactl tags"},
-    {"pause", "to disable failover, run hactl pause instead"},
-    {"bootstrap.*", "used only to create a cluster; see POSTGRES_INITDB_ARGS and hactl roles"},
-    {"postgresql.authentication", "Hawser stores passwords as secrets; see deploy/hawser secrets"},
+    {"tags", NAMED_LATER("tags apply to a single member; set them with hactl tags")},
+    {"pause", NAMED_LATER("to disable failover, run hactl pause instead")},
+    {"bootstrap.*", NAMED_LATER("used only to create a cluster; see POSTGRES_INITDB_ARGS and hactl roles")},
+    {"postgresql.authentication", NAMED_LATER("Hawser stores passwords as secrets; see deploy/hawser secrets")},
     {"postgresql.callbacks postgresql.pre_promote postgresql.before_stop",
      "to run your own scripts on cluster events, set HA_HOOKS instead"},
     {"postgresql.create_replica_method* postgresql.basebackup* postgresql.wal_* "
@@ -128,7 +129,7 @@ reason_for(const struct key_note *r, const char *name)
     while (r->names != NULL && !names_contain(r->names, name)) {
         r++;
     }
-    return r->why;
+    return named_text(r->why);
 }
 
 static void
@@ -302,7 +303,7 @@ read_key(const struct patroni_file *f, const char *key, json_t *value)
         const char *why = reason_for(KEYS, key);
 
         for (size_t i = 0; i < HA_COUNT_OF(PATRONI_FIXED); i++) {
-            why = strcmp(PATRONI_FIXED[i].key, key) == 0 ? PATRONI_FIXED[i].why : why;
+            why = strcmp(PATRONI_FIXED[i].key, key) == 0 ? named_text(PATRONI_FIXED[i].why) : why;
         }
         leave(f, key, why);
     }

@@ -20,7 +20,7 @@
 static enum exit_status
 usage(const struct change *ch, const char *text)
 {
-    (void)fprintf(ch->context->err, "hactl: %s\n", text);
+    named_fprintf(ch->context->err, "hactl: %s\n", text);
     return EXIT_USAGE;
 }
 
@@ -63,7 +63,8 @@ set_or_unset(struct change *ch)
 
     for (int i = 1; i < o->n_words && status == EXIT_YES; i++) {
         if (json_array_append_new(changes, change_of(o->words[0], scope, o->words[i])) != 0) {
-            status = usage(ch, "usage: hactl settings set NAME=VALUE..., or unset NAME...");
+            status =
+                usage(ch, named_text("usage: hactl settings set NAME=VALUE..., or unset NAME..."));
         }
     }
     if (status == EXIT_YES) {
@@ -85,9 +86,9 @@ show(struct change *ch)
 
     if (c->options.n_words == 2) {
         if (!is_version(c->options.words[1])) {
-            return usage(
-                ch,
-                "the version must be a number. To list the versions, run: hactl settings history");
+            return usage(ch,
+                         named_text("the version must be a number. To list the versions, run: "
+                                    "hactl settings history"));
         }
         (void)snprintf(path, sizeof path, "/hawser/document?version=%.18s", c->options.words[1]);
     }
@@ -122,7 +123,7 @@ print_revision(const struct context *c, const json_t *revision)
                   note);
     document_print_diff(json_object_get(revision, "diff"), "  ", c->out);
     if (picture_bool(revision, "is_diff_left_out")) {
-        (void)fprintf(c->advice,
+        named_fprintf(c->advice,
                       "  (too many changes to list; run: hactl settings show %s)\n",
                       picture_number(revision, "version"));
     }
@@ -159,7 +160,9 @@ revert(struct change *ch)
 
     if (!is_version(version)) {
         return usage(
-            ch, "the version must be a number. To list the versions, run: hactl settings history");
+            ch,
+            named_text(
+                "the version must be a number. To list the versions, run: hactl settings history"));
     }
     json_t *body = json_pack("{s:I}", "revert", (json_int_t)strtoll(version, NULL, 10));
     const enum exit_status status = document_post(ch, DOCUMENT_ANY_VERSION, body, &answer);
@@ -197,9 +200,9 @@ static enum exit_status
 list_commands(const struct context *c)
 {
     for (size_t i = 0; i < HA_COUNT_OF(COMMANDS); i++) {
-        (void)fprintf(c->err,
+        named_fprintf(c->err,
                       "%s hactl settings %s%s%s%s\n",
-                      i == 0 ? "hactl: usage:" : "             ",
+                      i == 0 ? named_text("hactl: usage:") : "             ",
                       COMMANDS[i].name,
                       COMMANDS[i].args[0] == 0 ? "" : " ",
                       COMMANDS[i].args,

@@ -22,10 +22,10 @@ read_file(const struct context *c, const char *path, json_t **page)
     const int rc = text == NULL ? HA_EIO : document_parse(text, len, page, &err);
 
     if (text != NULL && rc != HA_OK) {
-        (void)fprintf(c->err, "hactl: %s: %s\n", path, err.text);
+        named_fprintf(c->err, "hactl: %s: %s\n", path, err.text);
     }
     if (picture_text(*page, "warning")[0] != 0) {
-        (void)fprintf(c->err, "hactl: warning: %s: %s\n", path, picture_text(*page, "warning"));
+        named_fprintf(c->err, "hactl: warning: %s: %s\n", path, picture_text(*page, "warning"));
     }
     free(text);
     return rc == HA_OK ? EXIT_YES : EXIT_USAGE;
@@ -77,7 +77,7 @@ find_changes(struct change *ch, const json_t *wanted, json_t *changes, int64_t *
     if (status == EXIT_YES && named != NULL &&
         document_is_cut_off(wanted, base != NULL ? base : newest)) {
         ch->reason = REASON_INVALID;
-        (void)snprintf(ch->text,
+        named_snprintf(ch->text,
                        sizeof ch->text,
                        "the file is an incomplete copy of version %lld, because it stops in the "
                        "middle of a line. Nothing was changed. To get the complete text, run: "
@@ -101,7 +101,7 @@ find_changes(struct change *ch, const json_t *wanted, json_t *changes, int64_t *
         status = change_report(ch, EXIT_REFUSED, "");
     }
     if (status == EXIT_YES && json_integer_value(named) > *version) {
-        (void)fprintf(ch->context->err,
+        named_fprintf(ch->context->err,
                       "hactl: warning: your file is based on version %lld, which this cluster "
                       "never had, so settings that are not in the file are kept\n",
                       json_integer_value(named));
@@ -124,11 +124,11 @@ is_confirmed(struct change *ch, const json_t *checked)
         return true;
     }
     if (picture_text(checked, "warning")[0] != 0) {
-        (void)fprintf(c->err, "hactl: warning: %s\n", picture_text(checked, "warning"));
+        named_fprintf(c->err, "hactl: warning: %s\n", picture_text(checked, "warning"));
     }
     (void)fputs("Make these changes? [y/N] ", c->err);
     if (fgets(line, sizeof line, stdin) == NULL) {
-        (void)fputs("\nhactl: no confirmation was entered. To skip this question, add --force\n",
+        named_fputs("\nhactl: no confirmation was entered. To skip this question, add --force\n",
                     c->err);
     }
     change_restart_clock(ch);
@@ -230,7 +230,7 @@ settings_edit(struct change *ch)
     if (is_settled) {
         (void)unlink(path);
     } else {
-        (void)fprintf(err,
+        named_fprintf(err,
                       "hactl: your edits were saved. To try again, correct the file and run: hactl "
                       "settings apply %s\n",
                       path);

@@ -136,13 +136,15 @@ take_settings(const struct import *im)
         if (cost != NULL) {
             (void)json_array_append_new(
                 im->warnings,
-                json_sprintf("%s%s%s=%s: %s. To undo this setting, run: hactl settings unset %s",
-                             strcmp(key, name) != 0 ? key : "",
-                             strcmp(key, name) != 0 ? " becomes " : "",
-                             name,
-                             value,
-                             cost,
-                             name));
+                json_sprintf(
+                    named_format(
+                        "%s%s%s=%s: %s. To undo this setting, run: hactl settings unset %s"),
+                    strcmp(key, name) != 0 ? key : "",
+                    strcmp(key, name) != 0 ? " becomes " : "",
+                    name,
+                    value,
+                    cost,
+                    name));
         }
     }
 }
@@ -195,7 +197,7 @@ read_config(struct import *im, json_t *config)
     const char *fault = fault_of(&im->file);
 
     if (fault != NULL) {
-        (void)fprintf(c->err, "hactl: %s: %s\n", c->options.words[1], fault);
+        named_fprintf(c->err, "hactl: %s: %s\n", c->options.words[1], fault);
     }
     return fault == NULL ? EXIT_YES : EXIT_USAGE;
 }
@@ -225,7 +227,7 @@ print_plan(const struct import *im, const json_t *diff)
     }
     (void)fflush(to);
     for (size_t i = 0; i < json_array_size(im->warnings); i++) {
-        (void)fprintf(
+        named_fprintf(
             c->err, "hactl: warning: %s\n", json_string_value(json_array_get(im->warnings, i)));
     }
     json_decref(left_out);

@@ -212,7 +212,7 @@ print_rows(const json_t *rows, size_t n_members, bool is_cut, FILE *to)
         (void)fputc('\n', to);
     }
     if (n_cut > 0) {
-        (void)fputs("Values that end in ... are shortened. To see a full value, run: hactl "
+        named_fputs("Values that end in ... are shortened. To see a full value, run: hactl "
                     "settings list NAME\n",
                     to);
     }
@@ -285,7 +285,7 @@ tell_missing(const struct context *c, const json_t *rows)
             k++;
         }
         if (k == json_array_size(rows)) {
-            (void)fprintf(
+            named_fprintf(
                 c->err,
                 "hactl: %s: either there is no such setting, or it has its default value\n",
                 c->options.words[i]);
@@ -329,7 +329,7 @@ settings_list(struct change *ch)
         if (json_array_size(rows) > 0) {
             print_rows(rows, n_databases, c->options.n_words <= 1, c->out);
         }
-        (void)fprintf(
+        named_fprintf(
             c->advice,
             "Declared: version %s of the cluster's settings (see hactl settings history)\n",
             picture_number(doc, "version"));

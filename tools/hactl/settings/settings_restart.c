@@ -65,8 +65,8 @@ settings_restart_tell(const struct change *ch, const json_t *answer)
     }
     if (n > 0) {
         (void)fprintf(to,
-                      " will change only when PostgreSQL is restarted. To restart it, run: hactl "
-                      "restart --pending\n");
+                      named_format(" will change only when PostgreSQL is restarted. To restart it, "
+                                   "run: hactl restart --pending\n"));
     }
     json_decref(names);
 }

@@ -120,9 +120,9 @@ refuse(struct change *ch, const char *word, const char *why)
 static enum exit_status
 refuse_member(struct change *ch, const json_t *picture, const char *word, const char *who)
 {
-    char why[160];
+    char why[160 + COMMAND_NAME_MAX];
 
-    (void)snprintf(why,
+    named_snprintf(why,
                    sizeof why,
                    "no member has this name or address; see hactl members%s",
                    picture_member_hint(picture, who));
@@ -157,10 +157,11 @@ add_change(struct change *ch, const json_t *picture, const char *word, json_t *c
                       "or set the tag to another value");
     }
     if (value == NULL && source != NULL && strcmp(source, "declared") != 0) {
-        return refuse(ch,
-                      name,
-                      "this tag cannot be removed here, because it is derived from another tag or "
-                      "from an environment variable. To see its source, run: hactl tags");
+        return refuse(
+            ch,
+            name,
+            named_text("this tag cannot be removed here, because it is derived from another tag or "
+                       "from an environment variable. To see its source, run: hactl tags"));
     }
     if (value != NULL && strcmp(name, "upstream") == 0) {
         if (picture_member(picture, value) == NULL) {
@@ -195,7 +196,7 @@ verb_tags(struct context *c)
     struct change ch;
 
     if (o->on != NULL || o->role != NULL || (o->n_words > 0 && !is_well_formed(o))) {
-        (void)fputs("hactl: usage: hactl tags\n"
+        named_fputs("hactl: usage: hactl tags\n"
                     "              hactl tags set NODE NAME=VALUE...\n"
                     "              hactl tags unset NODE NAME...\n",
                     c->err);
@@ -303,7 +304,7 @@ declare_labels(struct change *ch)
         (void)json_array_append_new(changes, tag_change(label.address, label.name, label.value));
     }
     if (rc != HA_ENOTFOUND) {
-        (void)fprintf(ch->context->err, "hactl: %s\n", err.text);
+        named_fprintf(ch->context->err, "hactl: %s\n", err.text);
         status = EXIT_USAGE;
     } else if (json_array_size(changes) > 0 || has_document(ch)) {
         status = document_fetch(ch, "/hawser/document", &page);

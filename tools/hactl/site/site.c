@@ -64,7 +64,7 @@ is_demoted(const json_t *best, int64_t changes, char done[SITE_DONE_MAX])
         return false;
     }
     if (picture_text(best, "site.last_lsn")[0] != 0) {
-        (void)snprintf(done,
+        named_snprintf(done,
                        SITE_DONE_MAX,
                        "demoted: this cluster accepts no more writes. To continue at the other "
                        "site without data loss, run there:\n"
@@ -75,9 +75,10 @@ is_demoted(const json_t *best, int64_t changes, char done[SITE_DONE_MAX])
         (void)snprintf(
             done,
             SITE_DONE_MAX,
-            "demoted: this cluster accepts no more writes. Its primary did not shut down cleanly, "
-            "so its WAL archive and the other site might lack the latest commits. To continue at "
-            "the other site anyway, run there: hactl promote-cluster --force");
+            named_format(
+                "demoted: this cluster accepts no more writes. Its primary did not shut down "
+                "cleanly, so its WAL archive and the other site might lack the latest commits. To "
+                "continue at the other site anyway, run there: hactl promote-cluster --force"));
     } else {
         (void)snprintf(done, SITE_DONE_MAX, "demoted: this cluster replicates from the other site");
     }
@@ -92,7 +93,7 @@ warn_of_archive(const struct answers *answers, FILE *to)
         const char *lsn = picture_text(answers->at[i].json, "site.unarchived_lsn");
 
         if (lsn[0] != 0) {
-            (void)fprintf(to,
+            named_fprintf(to,
                           "hactl: warning: this cluster's WAL from %s onward was not archived. Its "
                           "last writes cannot be restored from a backup until the other site has "
                           "taken a new backup\n",
@@ -287,7 +288,7 @@ verb_promote_cluster(struct context *c)
     enum exit_status status = change_init(&ch, c);
 
     if (status == EXIT_YES && o->after != NULL && (after == NULL || o->is_forced)) {
-        (void)fputs("hactl: --after expects TIMELINE:LSN, as printed by hactl demote-cluster, and "
+        named_fputs("hactl: --after expects TIMELINE:LSN, as printed by hactl demote-cluster, and "
                     "cannot be combined with --force\n",
                     c->err);
         status = EXIT_USAGE;

@@ -61,8 +61,9 @@ notice_two_clusters(const struct answers *answers)
                              "might connect to the wrong data",
                              foreign,
                              address_of(page)),
-                json_string("Stop the agents of the cluster that does not have your data. To see "
-                            "when each cluster was created, run: hactl --url ADDRESS history"),
+                json_string(named_text(
+                    "Stop the agents of the cluster that does not have your data. To see when each "
+                    "cluster was created, run: hactl --url ADDRESS history")),
                 MANUAL_LINK("two-clusters"));
         }
     }
@@ -114,7 +115,7 @@ word_command(const struct context *c, char command[COMMAND_MAX])
     for (i = 0; i < answers.n; i++) {
         record = move_is_newer(answers.at[i].json, record) ? answers.at[i].json : record;
     }
-    (void)snprintf(command, COMMAND_MAX, "hactl members move");
+    (void)snprintf(command, COMMAND_MAX, UNNAMED("hactl members move"));
     json_array_foreach(json_object_get(record, "members"), i, m)
     {
         const char *address = address_now(&answers, m);
@@ -142,9 +143,10 @@ notice_move(const struct context *c, const json_t *page)
                                  "connections until you record the members' new addresses",
                                  address_of(page)),
                     json_sprintf("%s the machines were moved (and are not copies of a cluster that "
-                                 "still exists), run: %s",
+                                 "still exists), run: %s%s",
                                  is_whole ? "If" : "Start all members. Then, if",
-                                 command),
+                                 command_name(),
+                                 command + strlen("hactl")),
                     MANUAL_LINK("members-have-other-addresses"));
 
     if (is_whole) {

@@ -43,11 +43,13 @@ render_tags(const json_t *picture, FILE *to)
     for (size_t i = 0; i < json_array_size(pinned); i++) {
         const char *name = json_string_value(json_array_get(pinned, i));
 
-        (void)fprintf(to,
-                      "%s %s%s",
-                      i == 0 ? "Set with hactl settings, which overrides the deployed values:" : "",
-                      name == NULL ? "?" : name,
-                      i + 1 == json_array_size(pinned) ? "\n" : ",");
+        (void)fprintf(
+            to,
+            "%s %s%s",
+            i == 0 ? named_text("Set with hactl settings, which overrides the deployed values:")
+                   : "",
+            name == NULL ? "?" : name,
+            i + 1 == json_array_size(pinned) ? "\n" : ",");
     }
 }
 
@@ -209,25 +211,26 @@ render_upgrade(const json_t *picture, bool is_whole, FILE *to)
     (void)fprintf(
         to, "Upgrade: PostgreSQL %lld to %lld ", (long long)picture_int(u, "from"), major);
     if (strcmp(phase, "done") == 0) {
-        (void)fprintf(
-            to,
-            "is complete, and can no longer be undone%s%s\n",
-            picture_bool(u, "needs_tending") ? "; the query planner's statistics are being rebuilt"
-                                             : "",
-            picture_bool(u, "keeps_old_data") ? "; to delete the old version's data and free its "
-                                                "disk space, run: hactl upgrade --finish"
-                                              : "");
+        (void)fprintf(to,
+                      "is complete, and can no longer be undone%s%s\n",
+                      picture_bool(u, "needs_tending")
+                          ? "; the query planner's statistics are being rebuilt"
+                          : "",
+                      picture_bool(u, "keeps_old_data")
+                          ? named_text("; to delete the old version's data and free its disk "
+                                       "space, run: hactl upgrade --finish")
+                          : "");
     } else if (strcmp(phase, "undone") == 0) {
         (void)fprintf(to, "was not performed: %s\n", picture_text(u, "why"));
     } else if (strcmp(phase, "checked") == 0) {
         (void)fputs("has passed all checks; nothing was changed\n", to);
     } else if (strcmp(phase, "converted") == 0 && strcmp(picture_text(u, "goal"), "hold") == 0) {
-        (void)fprintf(to,
+        named_fprintf(to,
                       "is on hold (--hold), and the database accepts no writes. To continue, run "
                       "`hactl upgrade %lld`. To roll back, run `hactl upgrade --undo`.\n",
                       major);
     } else {
-        (void)fputs("is in progress. To roll back, run: hactl upgrade --undo\n", to);
+        named_fputs("is in progress. To roll back, run: hactl upgrade --undo\n", to);
     }
 }
 
@@ -319,7 +322,7 @@ render_update(const json_t *picture, FILE *to)
     }
     if (highest <= in_force) {
         if (is_held) {
-            (void)fputs("Update: you will be able to roll back the next Hawser update until you "
+            named_fputs("Update: you will be able to roll back the next Hawser update until you "
                         "run `hactl level release`\n",
                         to);
         }
@@ -327,7 +330,7 @@ render_update(const json_t *picture, FILE *to)
     }
     (void)fputs("Update: you can still roll back to the previous version of Hawser. ", to);
     if (is_held) {
-        (void)fputs("To make the update final, run: hactl level release\n", to);
+        named_fputs("To make the update final, run: hactl level release\n", to);
     } else if (is_anybody_missing(members, highest)) {
         (void)fputs("The update cannot become final until these members are reachable and run the "
                     "new version: ",
@@ -335,7 +338,7 @@ render_update(const json_t *picture, FILE *to)
         print_missing(members, highest, to);
         (void)fputc('\n', to);
     } else {
-        (void)fputs("The update becomes final soon. To prevent that, run: hactl level hold\n", to);
+        named_fputs("The update becomes final soon. To prevent that, run: hactl level hold\n", to);
     }
 }
 
@@ -356,13 +359,14 @@ render_level(const json_t *picture, FILE *to)
         (void)fprintf(
             to,
             "%s\n",
-            is_held ? "; it stays the same after an update until you run `hactl level release`"
+            is_held ? named_text(
+                          "; it stays the same after an update until you run `hactl level release`")
                     : "");
         return;
     }
     (void)fputs("; you can still roll back to the previous version of Hawser. ", to);
     if (is_held) {
-        (void)fprintf(
+        named_fprintf(
             to,
             "To switch to level %lld and make the update final, run: hactl level release\n",
             highest);
@@ -374,7 +378,7 @@ render_level(const json_t *picture, FILE *to)
         print_missing(members, highest, to);
         (void)fputc('\n', to);
     } else {
-        (void)fprintf(to,
+        named_fprintf(to,
                       "The cluster switches to level %lld soon, which makes the update final. To "
                       "prevent that, run: hactl level hold\n",
                       highest);

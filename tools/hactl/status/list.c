@@ -201,7 +201,7 @@ print_footer(const json_t *picture, const json_t *page, FILE *to)
         }
     }
     if (picture_head(picture)[0] == 0) {
-        (void)fputs(" No primary: to see the cause and the fix, run hactl status\n", to);
+        named_fputs(" No primary: to see the cause and the fix, run hactl status\n", to);
     } else if (json_is_false(json_object_get(json_object_get(picture, "readiness"), "is_ready"))) {
         (void)fprintf(
             to, " Not ready for a failover: %s\n", picture_word(picture, "readiness.text"));

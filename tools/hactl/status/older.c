@@ -41,7 +41,7 @@ older_advice(const struct answers *answers, const json_t *best)
         "code", "no_primary",
         "why", why,
         "risk", "At risk with another primary: commits that are stored only on the last primary",
-        "steps", "text", "To see what each agent is waiting for, run: hactl explain");
+        "steps", "text", named_text("To see what each agent is waiting for, run: hactl explain"));
     /* clang-format on */
 }
 
@@ -61,8 +61,7 @@ older_alerts(const json_t *picture)
             /* clang-format off */
             (void)json_array_append_new(alerts, json_pack("{s:s, s:s, s:s, s:s, s:s}",
                 "title", "Sick", "name", picture_word(m, "name"), "what", health,
-                "do", "If PostgreSQL hangs, run `hactl restart NODE`. Otherwise, check whether "
-                      "that machine's data disk is full, missing or failing.",
+                "do", named_text("If PostgreSQL hangs, run `hactl restart NODE`. Otherwise, check whether that machine's data disk is full, missing or failing."),
                 "see", MANUAL_LINK("sick-stuck-or-writes-fail")));
             /* clang-format on */
         }

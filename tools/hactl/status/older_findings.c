@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "base/command_name.h"
 #include "base/manual.h"
 #include "tools/hactl/status/older.h"
 
@@ -21,7 +22,7 @@ static json_t *HA_PRINTF(3, 4) add(json_t *list, struct kind kind, const char *f
     va_list args;
 
     va_start(args, fmt);
-    json_t *text = json_vsprintf(fmt, args);
+    json_t *text = json_vsprintf(named_format(fmt), args);
     va_end(args);
     /* clang-format off */
     json_t *finding = json_pack("{s:o?,s:s,s:s,s:s}",

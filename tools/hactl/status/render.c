@@ -286,7 +286,7 @@ static void
 print_mile(const json_t *p, FILE *to)
 {
     if (picture_int(p, "reign.left_bytes") > 0) {
-        (void)fprintf(to,
+        named_fprintf(to,
                       "The last failover could not copy the final %lld bytes of WAL (the most "
                       "recent changes) from the old primary (rule %d). If commits are missing, "
                       "check: hactl diverged\n",

@@ -138,7 +138,7 @@ relay_request(struct relay *relay,
               struct http_exchange *exchange)
 {
     if (!is_relayed(request->method, path)) {
-        send_error(exchange, 404, "hactl ui does not forward this request");
+        send_error(exchange, 404, named_text("hactl ui does not forward this request"));
     } else if (strcmp(path, ACTIVITY) == 0) {
         relay_activity(relay, exchange);
     } else if (request->method == HTTP_METHOD_GET) {

@@ -196,7 +196,7 @@ serve(const struct context *c)
     uint16_t port = 0;
 
     if (listen_on_loopback(&s, loop, &port, &err) != HA_OK) {
-        (void)fprintf(c->err, "hactl: %s. Choose another port with --port\n", err.text);
+        named_fprintf(c->err, "hactl: %s. Choose another port with --port\n", err.text);
         return EXIT_NO;
     }
     if (c->options.timeout_ms > 0) {
@@ -218,7 +218,7 @@ verb_ui(struct context *c)
     struct err err = {0};
 
     if (check_protection(&c->agents, &err) != HA_OK) {
-        (void)fprintf(c->err, "hactl: %s\n", err.text);
+        named_fprintf(c->err, "hactl: %s\n", err.text);
         return EXIT_USAGE;
     }
     client_ask_all(&c->agents, "/hawser/status", &answers);

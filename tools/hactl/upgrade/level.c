@@ -45,8 +45,8 @@ verb_level(struct context *c)
     if (strcmp(word, "hold") == 0) {
         return say(c,
                    "/hawser/level/hold",
-                   "held: you can roll back to the previous version of Hawser after an update, "
-                   "until you run hactl level release");
+                   named_text("held: you can roll back to the previous version of Hawser after an "
+                              "update, until you run hactl level release"));
     }
     if (strcmp(word, "release") == 0) {
         return say(c,
@@ -55,7 +55,7 @@ verb_level(struct context *c)
                    "members support it, which makes an update final");
     }
     if (word[0] != 0) {
-        (void)fprintf(c->err, "hactl: level: %s: expected hold or release\n", word);
+        named_fprintf(c->err, "hactl: level: %s: expected hold or release\n", word);
         return EXIT_USAGE;
     }
     return show_level(c);

@@ -71,8 +71,9 @@ post(struct upgrade *u, const struct agents *to, json_t *take_body)
     const struct agents all = c->agents;
 
     c->agents = *to;
-    (void)snprintf(
-        u->ch.text, sizeof u->ch.text, "there is no primary. To see why, run: hactl status");
+    (void)snprintf(u->ch.text,
+                   sizeof u->ch.text,
+                   named_format("there is no primary. To see why, run: hactl status"));
     const enum exit_status status = change_post(&u->ch, PATH, take_body);
 
     c->agents = all;
@@ -331,7 +332,8 @@ follow(struct upgrade *u)
     (void)snprintf(
         u->ch.text,
         sizeof u->ch.text,
-        "the upgrade continues in the background. To see its progress, run: hactl upgrade");
+        named_format(
+            "the upgrade continues in the background. To see its progress, run: hactl upgrade"));
     return change_report(&u->ch, EXIT_NO, "");
 }
 
@@ -352,7 +354,7 @@ read_options(struct upgrade *u, const struct options *o)
     }
     if (o->n_words == 0) {
         return asked->is_check || asked->is_hold || asked->allows_one_copy || asked->mode != NULL
-                   ? "specify the new major version, as in hactl upgrade 17"
+                   ? named_text("specify the new major version, as in hactl upgrade 17")
                    : NULL;
     }
     u->to = strtol(o->words[0], &end, 10);
@@ -421,7 +423,7 @@ verb_upgrade(struct context *c)
     const char *fault = read_options(&u, &c->options);
 
     if (fault != NULL) {
-        (void)fprintf(c->err, "hactl: upgrade: %s\n", fault);
+        named_fprintf(c->err, "hactl: upgrade: %s\n", fault);
         return EXIT_USAGE;
     }
     if ((status = change_init(&u.ch, c)) != EXIT_YES) {
