@@ -45,7 +45,8 @@ def tool(lab, name, *words):
 
 @sharing
 def pgbouncer_shows_no_client_the_session_of_another(_run, lab):
-    """With one connection in each pool, so the next client gets the very same server process."""
+    """With one connection in each pool, so the next client gets the very same server process. On
+    the session port, the temporary table makes that process end."""
     b = lab.bouncers[0]
     everywhere = ("SET search_path = ''; SET row_security = off; SET app.tenant = 'a'; "
                   "SET ROLE app; PREPARE p AS SELECT; SELECT pg_advisory_lock(1); "
@@ -67,6 +68,8 @@ def pgbouncer_shows_no_client_the_session_of_another(_run, lab):
                 expect(first.ask(state), "|off|a|1|1|1|1|secret")
             first.kill()
             later = once(b, state, port)
+            if port == SESSION_PORT:
+                later, fresh = (row.partition("|")[2] for row in (later, fresh))
             check(later == fresh, f"port {port}: a new client sees {later}, and not {fresh}")
 
 

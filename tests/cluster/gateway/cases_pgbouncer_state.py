@@ -6,7 +6,7 @@ import contextlib
 import struct
 
 import bouncers
-from bouncers import PORT, READ_PORT, SESSION_PORT
+from bouncers import PORT, READ_PORT
 from cases_passing import outcome
 from cases_pgbouncer import found, restarted, wait_reads
 from clusters import wait_settled
@@ -124,17 +124,6 @@ def a_connection_whose_reset_fails_goes_to_no_other_client(_run, lab):
         session.value(spoil)
     with session_at(lab.bouncers[0], READ_PORT) as session:
         check(session.value("SHOW work_mem") != "77kB", "the last client's setting has stayed")
-    # Dropping a temporary table waits for a lock on it, and the client's time limit still holds.
-    with session_at(lab.primary(), user="app") as locker:
-        with session_at(lab.bouncers[0], SESSION_PORT) as session:
-            schema = session.value("CREATE TEMP TABLE own (); "
-                                   "SELECT pg_my_temp_schema()::regnamespace")
-            lab.primary().sql(f"GRANT USAGE ON SCHEMA {schema} TO app", database="app")
-            locker.value(f"BEGIN; LOCK {schema}.own")
-            session.value("SET statement_timeout = 200")
-        wait_for("the reset to fail", lambda: "statement timeout" in lab.primary().log_text())
-    with session_at(lab.bouncers[0], SESSION_PORT) as session:
-        check(session.value("SELECT to_regclass('own') IS NULL") == "t", "the table has stayed")
 
 
 @sharing

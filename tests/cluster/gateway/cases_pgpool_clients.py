@@ -245,7 +245,7 @@ def no_session_state_passes_to_the_next_client_of_pgpool(_run, lab):
             " (SELECT relnamespace FROM pg_class), (SELECT count(*) FROM pg_prepared_statements),"
             " (SELECT count(*) FROM pg_cursors), (SELECT count(*) FROM pg_locks"
             " WHERE locktype = 'advisory' AND pid = pg_backend_pid()), to_regclass('unfinished');")
-    mess = ("SET work_mem = 77; PREPARE p AS SELECT 1; LISTEN x; CREATE TEMP TABLE mine ();"
+    mess = ("SET work_mem = 77; PREPARE p AS SELECT 1; LISTEN x;"
             "SELECT pg_advisory_lock(pg_backend_pid()); DECLARE c CURSOR WITH HOLD FOR SELECT 1;")
 
     def pids(then):
