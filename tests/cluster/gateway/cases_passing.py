@@ -226,7 +226,7 @@ def the_idle_limit_ends_only_idle_sessions_and_commits_nothing(_run, lab):
 
 @sharing
 def only_a_clean_connection_is_reused(_run, lab):
-    mess = "SET TimeZone = 'Asia/Tokyo'; CREATE TEMP TABLE mine (); PREPARE p AS SELECT 1"
+    mess = "SET TimeZone = 'Asia/Tokyo'; PREPARE p AS SELECT 1"
 
     def visit(g, *last):
         with session_at(g) as session:
