@@ -1,13 +1,16 @@
 #include "tools/habackup/cause.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/require.h"
+#include "base/text.h"
 
 #define HTTP_FAILED "request failed with "
 #define INFO_FILE "unable to load info file"
+#define WRITE_FAILED "unable to write '"
 #define PASSPHRASE "PGBACKREST_REPO1_CIPHER_PASS"
 
 /* The first row that fits counts. OpenSSH has only its general error 4 for a full disk. */
@@ -30,6 +33,8 @@ static const struct {
     {CAUSE_OFF,       "unable to connect to '", ""},
     {CAUSE_OFF,       "timeout connecting to '", ""},
     {CAUSE_OFF,       "libssh2 handshake", ""},
+    {CAUSE_OFF,       "Host is down", ""}, /* a mounted share */
+    {CAUSE_OFF,       "Transport endpoint is not connected", "'/"},
     {CAUSE_LOGIN,     "public key authentication failed", ""},
     {CAUSE_CERTIFICATE, "unable to verify certificate", ""},
     {CAUSE_CLOCK,     "<Code>RequestTimeTooSkewed<", ""},
@@ -44,7 +49,9 @@ static const struct {
     {CAUSE_HTTP,      HTTP_FAILED, ""},
     {CAUSE_NOT_ENCRYPTED,    "cipher header invalid", INFO_FILE},
     {CAUSE_NO_PASSPHRASE,    "line 1: Salted__", INFO_FILE},
+    {CAUSE_NO_PASSPHRASE,    "line 1: PGBR", INFO_FILE}, /* repository format 6 */
     {CAUSE_NO_PASSPHRASE,    "requires option: repo1-cipher-pass", ""},
+    {CAUSE_WRONG_PASSPHRASE, "cipher passphrase does not match", ""},
     /* With a wrong passphrase, pgBackRest parses random bytes. */
     {CAUSE_WRONG_PASSPHRASE, "found outside of section", INFO_FILE},
     {CAUSE_WRONG_PASSPHRASE, "section should end with ]", INFO_FILE},
@@ -52,29 +59,52 @@ static const struct {
     {CAUSE_HUNG_UP,   "libssh2 err", "[-7]"},
     {CAUSE_HUNG_UP,   "libssh2 err", "[-13]"},
     {CAUSE_HUNG_UP,   "libssh2 err", "[-43]"},
+    {CAUSE_HUNG_UP,   "': connection was lost", ""},
     {CAUSE_NO_RIGHTS, "sftp error [3]", ""},
+    {CAUSE_NO_RIGHTS, "sftp errno [3]", ""},
     {CAUSE_NO_RIGHTS, "Permission denied", "/archive/"},
     {CAUSE_NO_RIGHTS, "Permission denied", "/backup/"},
     {CAUSE_NO_RIGHTS, "Read-only file system", ""},
-    {CAUSE_UNKNOWN,   "unable to write '", "libssh2"},
-    {CAUSE_UNKNOWN,   "unable to write '", "Input/output error"},
-    {CAUSE_UNKNOWN,   "unable to write '", "Stale file handle"},
-    {CAUSE_FULL,      "unable to write '", ""}, /* a short write, with an earlier call's errno */
     {CAUSE_EMPTY,     "FileMissingError", "unable to load info file"},
     {CAUSE_NO_WAL,    "was not archived before", ""},
     /* clang-format on */
 };
 
+/* A full disk accepts only a part of the data. write() then sets no errno, so pgBackRest prints
+ * none, or that of an earlier call. Any errno that write() itself can set is another fault. */
+static bool
+is_short_write(const char *error)
+{
+    static const long OF_OTHER_CALLS[] = {ENOENT, EEXIST, ENOTTY, ENOTEMPTY, ECHILD, EINPROGRESS};
+    const char *path = strstr(error, WRITE_FAILED);
+    const char *quote = path == NULL ? NULL : memrchr(path, '\'', strcspn(path, "\n"));
+
+    if (quote == NULL || quote < path + strlen(WRITE_FAILED)) {
+        return false;
+    }
+    for (size_t i = 0; text_begins(quote, "': [") && i < HA_COUNT_OF(OF_OTHER_CALLS); i++) {
+        if (strtol(quote + strlen("': ["), NULL, 10) == OF_OTHER_CALLS[i]) {
+            return true;
+        }
+    }
+    return quote[1] == '\0' || quote[1] == '\n';
+}
+
 enum cause
 cause_of(const char *error, bool has_passphrase)
 {
+    /* Since 2.61, pgBackRest does not quote a line that has control characters. */
+    if (!has_passphrase && strstr(error, INFO_FILE) != NULL &&
+        strstr(error, "line 1: <binary data>") != NULL) {
+        return CAUSE_NO_PASSPHRASE;
+    }
     for (size_t i = 0; i < HA_COUNT_OF(SIGNS); i++) {
         if (strstr(error, SIGNS[i].sign) != NULL && strstr(error, SIGNS[i].with) != NULL) {
             return SIGNS[i].cause != CAUSE_WRONG_PASSPHRASE || has_passphrase ? SIGNS[i].cause
                                                                               : CAUSE_UNKNOWN;
         }
     }
-    return CAUSE_UNKNOWN;
+    return is_short_write(error) ? CAUSE_FULL : CAUSE_UNKNOWN;
 }
 
 const char *
@@ -134,7 +164,7 @@ cause_explain(const char *error, bool has_passphrase, struct err *out)
     const char *tag = strstr(error, "<Code>");
     char further[32] = "";
     char code[64] = "";
-    char answer[128] = "";
+    char answer[160] = "";
 
     if (cause == CAUSE_UNKNOWN || (http == NULL && cause < CAUSE_CERTIFICATE)) {
         return false;
@@ -147,8 +177,8 @@ cause_explain(const char *error, bool has_passphrase, struct err *out)
 
         (void)snprintf(answer,
                        sizeof answer,
-                       " (HTTP status %.3s, %s%s)",
-                       http + strlen(HTTP_FAILED),
+                       " (HTTP status %lu, %s%s)",
+                       strtoul(http + strlen(HTTP_FAILED), NULL, 10),
                        has_code ? "error code " : "without an error code",
                        code);
     }

@@ -249,6 +249,50 @@ a_refusal_of_s3_has_its_cause_and_the_providers_code(void **state)
     }
 }
 
+#define WRITE "[064]: unable to write '/nas/backup/c1/it's.pgbackrest.tmp'"
+#define INFO_FILE "[029]: unable to load info file '/nas/backup.info' or '/nas/backup.info.copy':\n"
+#define OUTSIDE INFO_FILE "FormatError: key/value found outside of section at line 1: "
+
+static void
+only_a_short_write_or_a_lack_of_space_means_a_full_repository(void **state)
+{
+    static const struct {
+        const char *error;
+        enum cause cause;
+    } ROWS[] = {{WRITE ": [28] No space left on device", CAUSE_FULL},
+                {WRITE, CAUSE_FULL},
+                {WRITE "\n[RETRY DETAIL OMITTED]: 'x'", CAUSE_FULL},
+                {WRITE ": [2] No such file or directory", CAUSE_FULL},
+                {WRITE ": libssh2 error [-31]: sftp error [4] failure", CAUSE_FULL},
+                {WRITE ": [112] Host is down", CAUSE_OFF},
+                {WRITE ": [107] Transport endpoint is not connected", CAUSE_OFF},
+                {WRITE ": connection was lost", CAUSE_HUNG_UP},
+                {WRITE ": [5] Input/output error", CAUSE_UNKNOWN},
+                {WRITE ": [27] File too large", CAUSE_UNKNOWN},
+                {WRITE ": [110] Connection timed out", CAUSE_UNKNOWN},
+                {WRITE ": libssh2 error [-9]", CAUSE_UNKNOWN}};
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(ROWS); i++) {
+        if (cause_of(ROWS[i].error, false) != ROWS[i].cause) {
+            fail_msg("%s: %s", ROWS[i].error, cause_text(cause_of(ROWS[i].error, false)));
+        }
+    }
+}
+
+static void
+a_missing_or_wrong_passphrase_is_known_in_every_version(void **state)
+{
+    (void)state;
+    assert_int_equal(cause_of(OUTSIDE "Salted__x", false), CAUSE_NO_PASSPHRASE);
+    assert_int_equal(cause_of(OUTSIDE "PGBR006_x", false), CAUSE_NO_PASSPHRASE);
+    assert_int_equal(cause_of(OUTSIDE "<binary data>", false), CAUSE_NO_PASSPHRASE);
+    assert_int_equal(cause_of(OUTSIDE "<binary data>", true), CAUSE_WRONG_PASSPHRASE);
+    assert_int_equal(cause_of(OUTSIDE "a damaged line", false), CAUSE_UNKNOWN);
+    assert_int_equal(cause_of(INFO_FILE "CryptoError: cipher passphrase does not match", true),
+                     CAUSE_WRONG_PASSPHRASE);
+}
+
 int
 main(void)
 {
@@ -258,6 +302,8 @@ main(void)
         cmocka_unit_test(a_manifest_gives_the_damaged_pages_of_the_restored_databases),
         cmocka_unit_test(the_encrypted_part_continues_the_last_archive_of_the_plain_part),
         cmocka_unit_test(a_refusal_of_s3_has_its_cause_and_the_providers_code),
+        cmocka_unit_test(only_a_short_write_or_a_lack_of_space_means_a_full_repository),
+        cmocka_unit_test(a_missing_or_wrong_passphrase_is_known_in_every_version),
         cmocka_unit_test(every_missing_segment_is_named),
         cmocka_unit_test(a_backup_beyond_a_fork_or_the_target_is_never_chosen),
         cmocka_unit_test(the_newest_backup_before_a_target_is_found_by_time_and_by_lsn),
