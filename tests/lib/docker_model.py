@@ -110,6 +110,7 @@ class Engine:
         self.status = None  # of hactl; None is that of a healthy cluster, as it is deployed
         self.level = 9  # of that healthy cluster
         self.control = ""
+        self.ca = "-----BEGIN"  # what `hactl ca` prints
         self.clusters = "CLUSTER STACK\n"  # what `habackup clusters` prints
         self.history = []  # the services after each `docker stack deploy`
         self.runs_checks = False  # with the haagent and hapool of the build
@@ -394,5 +395,5 @@ class Engine:
                 "images", self.find("containers", words[1])["Image"])["Comment"])
         elif "--check" in words[-2:] and self.runs_checks:
             return self.check_with_build(words)
-        return printing({"pg_controldata": self.control,
-                         "task": "0" if words[0] == "wait" else "-----BEGIN"}.get(words[-1], ""))
+        return printing({"pg_controldata": self.control, "ca": self.ca,
+                         "task": "0" if words[0] == "wait" else self.ca}.get(words[-1], ""))

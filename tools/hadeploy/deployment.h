@@ -17,6 +17,10 @@
 #define IMAGES_MAX 3
 #define SECRETS 8
 
+/* The configs of the service haproxy, as haproxy.yml mounts them. */
+#define HAPROXY_CFG "/usr/local/etc/haproxy/haproxy.cfg"
+#define HAPROXY_CA "/usr/local/etc/haproxy/ca.crt"
+
 struct image {
     const char *kind;      /* its service */
     const char *variable;  /* that names it */

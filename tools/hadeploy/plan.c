@@ -61,6 +61,14 @@ is_same_image(const struct swarm *swarm, const json_t *spec, const char *wanted)
     return *digest == '\0' || strchr(pulled, '@') == NULL || strstr(pulled, digest) != NULL;
 }
 
+/* The cluster's CA comes from the cluster secret, and HAProxy has a copy of its certificate. */
+static bool
+is_restarted_by_rotation(const char *service)
+{
+    return names_contain(AGENTS, service) ||
+           (same(service, "haproxy") && same(request.name, "cluster") && !env_is_set("HA_TLS_DIR"));
+}
+
 static struct service
 compare(const struct swarm *swarm, const json_t *stack, const char *name)
 {
@@ -76,14 +84,15 @@ compare(const struct swarm *swarm, const json_t *stack, const char *name)
         put_text(s.had, "image", text_of(s.wanted, "image"));
     }
     s.changed = s.spec != NULL ? facts_changed(s.had, s.wanted) : json_object();
-    if (strcmp(name, "haproxy") == 0) { /* their names have the CA's sum, which is not known yet */
-        (void)json_object_del(s.changed, "config /usr/local/etc/haproxy/haproxy.cfg");
-        (void)json_object_del(s.changed, "config /usr/local/etc/haproxy/ca.crt");
+    /* The names of both configs have one sum of both texts, so they change together. */
+    (void)json_object_del(s.changed, "config " HAPROXY_CA);
+    if (*request.ca == '\0') {
+        (void)json_object_del(s.changed, "config " HAPROXY_CFG);
     }
     /* Any deployment resumes an update that Swarm has paused. */
     s.restarts = json_object_size(s.changed) > 0 ||
                  names_contain("paused rollback_paused", s.update) ||
-                 (names_contain(AGENTS, name) && request.decision == DECIDE_ROTATE);
+                 (request.decision == DECIDE_ROTATE && is_restarted_by_rotation(name));
     return s;
 }
 
@@ -183,6 +192,8 @@ add_difference(struct plan *plan, const struct swarm *swarm, const struct servic
 
         if (same(name, FORM)) {
             add_options(plan, swarm, s);
+        } else if (same(name, "config " HAPROXY_CFG)) {
+            put_text(plan->changes, "the configuration of HAProxy, or its CA certificates", "");
         } else if (!add_if_different(plan, name, had, wanted)) {
             put_text(plan->changes, "the list of variables in the stack files", "");
         }

@@ -217,6 +217,30 @@ refuse_other_encodings(const struct deployment *d)
     }
 }
 
+/* The plan needs the CA certificates to tell whether HAProxy restarts, but the script fetches them
+ * only when it deploys. If no member on this node can print them, those that HAProxy has count. */
+static void
+predict_ca(const struct deployment *d)
+{
+    const json_t *member = container_of(d, container_of(d, "witness") ? "witness" : "database");
+    const json_t *configs =
+        below(service_of(d, "haproxy"), "Spec.TaskTemplate.ContainerSpec.Configs");
+    const char *config = picture_text(swarm_find(configs, "File.Name", HAPROXY_CA), "ConfigName");
+
+    if (*request.ca != '\0' || *config == '\0') {
+        return;
+    }
+    const struct outcome deployed = ask(
+        "deployed_ca",
+        QUESTION(ask_docker, "config", "inspect", "--format={{printf \"%s\" .Spec.Data}}", config));
+    const struct outcome current =
+        member == NULL
+            ? deployed
+            : ask("ca", QUESTION(ask_docker, "exec", picture_text(member, "Id"), "hactl", "ca"));
+
+    request.ca = current.status == 0 ? current.text : deployed.text;
+}
+
 void
 prepare_deployment(struct deployment *d)
 {
@@ -229,6 +253,7 @@ prepare_deployment(struct deployment *d)
     count_gateways(d);
     survey_ask_agents(d);
     images_ask(d);
+    predict_ca(d);
     if (container_of(d, "database") != NULL) {
         d->control = ask("control",
                          QUESTION(ask_docker,

@@ -5,6 +5,7 @@ import shutil
 from harness import ROOT, check
 import rotations
 import shipped
+from wording import NO_RESTARTS
 
 SHIPPED = "".join(f"{name}={value}\n" for name, value in shipped.settings().items()
                   if not name.endswith("_IP"))
@@ -155,7 +156,29 @@ def the_checkout_may_have_a_space_in_its_path():
     return ()
 
 
+def the_plan_says_whether_haproxy_restarts():
+    def check_plan(restarts):
+        before = swarm.task("haproxy")
+        said = swarm.hawser("deploy --gateway haproxy")
+        check((swarm.task("haproxy") != before) == restarts, swarm.task("haproxy"))
+        check(("at a time: haproxy" if restarts else NO_RESTARTS) in said, said)
+
+    with rotations.deployed() as swarm:
+        swarm.program = shutil.copytree(f"{ROOT}/deploy", swarm.dir / "deploy") / "hawser"
+        swarm.hawser("deploy --gateway haproxy")
+        check_plan(restarts=False)
+        with open(swarm.dir / "deploy/haproxy.cfg", "a", encoding="utf-8") as f:
+            f.write("    stats refresh 5s\n")
+        check_plan(restarts=True)
+        swarm.add_container()
+        check_plan(restarts=False)
+        swarm.ca += " another"
+        check_plan(restarts=True)
+    return ()
+
+
 CHECKS = (the_shipped_file_gives_two_gateways_and_an_old_one_keeps_its_stack,
           pgpool_gets_only_the_chosen_passwords,
           pgpool_gets_the_passwords_as_secrets, more_sessions_than_the_servers_allow_are_refused,
-          a_port_of_another_service_is_refused, the_checkout_may_have_a_space_in_its_path)
+          a_port_of_another_service_is_refused, the_checkout_may_have_a_space_in_its_path,
+          the_plan_says_whether_haproxy_restarts)
