@@ -47,8 +47,11 @@ is_replica(const struct picture *p, const char *query)
         strcmp(value, patroni_replication_state(p)) != 0) {
         return false;
     }
-    return !http_query_get(query, "lag", value, sizeof value) ||
-           !patroni_parse_bytes(value, &limit) || own_lag(p, false) <= limit;
+    if (http_query_get(query, "lag", value, sizeof value) && strcmp(value, "max") == 0) {
+        limit = p->view->core->state.declaration.max_lag;
+        return limit == 0 || own_lag(p, false) <= limit;
+    }
+    return !patroni_parse_bytes(value, &limit) || own_lag(p, false) <= limit;
 }
 
 static bool

@@ -143,6 +143,20 @@ health_checks_follow_lease_and_role(void **state)
 }
 
 static void
+the_lag_max_follows_the_setting_of_the_cluster(void **state)
+{
+    (void)state;
+    scene_healthy(&core, 1); /* 288 bytes behind */
+    core.state.declaration.max_lag = 288;
+    check_status("/replica?lag=max", 200);
+    core.state.declaration.max_lag = 287;
+    check_status("/replica?lag=max", 503);
+    check_status("/replica", 200);
+    core.state.declaration.max_lag = 0;
+    check_status("/replica?lag=max", 200);
+}
+
+static void
 the_primary_check_fails_the_moment_the_lease_is_over(void **state)
 {
     struct api_answer answer;
@@ -622,6 +636,7 @@ main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(health_checks_follow_lease_and_role),
+        cmocka_unit_test(the_lag_max_follows_the_setting_of_the_cluster),
         cmocka_unit_test(the_primary_check_fails_the_moment_the_lease_is_over),
         cmocka_unit_test(a_holder_whose_postgresql_is_not_open_is_no_primary),
         cmocka_unit_test(without_a_leader_of_the_group_nobody_is_ready_but_the_holder),
