@@ -25,6 +25,7 @@ struct pg_hba {
     char members[HA_MEMBERS_MAX * 2][HA_ADDRESS_MAX];
     struct pg_text token_rules; /* see pg_hba_set_member_keys() */
     bool is_closed;             /* no client is let in: only the agent itself and standbys */
+    struct pg_text installer;   /* see pg_hba_set_installer() */
     /* The operator's lines, which were judged: see access/pg_access.h. */
     struct pg_text own_hba;
     struct pg_text own_ident;
@@ -171,6 +172,9 @@ pg_hba_write(struct postgres *pg, struct err *err)
     pg_text_add(&hba,
                 " peer map=hawser\nlocal all " PG_SPARE_ROLE
                 " peer map=hawser\nhost all " PG_SPARE_ROLE " all reject\n");
+    if (pg->hba->installer.len > 0) {
+        pg_text_add(&hba, "local all %s peer map=hawser\n", pg->hba->installer.data);
+    }
     add_replication(pg, pg->config.replication_user, &hba);
     if (!pg->hba->is_closed && pg->hba->own_hba.len > 0) {
         add_own(pg, &hba);
@@ -188,6 +192,11 @@ pg_hba_write(struct postgres *pg, struct err *err)
     pg_text_add(&ident, "\nhawser root " PG_SPARE_ROLE "\nhawser ");
     pg_text_add_name(&ident, pg->paths.os_user);
     pg_text_add(&ident, " " PG_SPARE_ROLE "\n");
+    if (pg->hba->installer.len > 0) {
+        pg_text_add(&ident, "hawser ");
+        pg_text_add_name(&ident, pg->paths.os_user);
+        pg_text_add(&ident, " %s\n", pg->hba->installer.data);
+    }
     if (pg->hba->own_ident.len > 0) {
         pg_text_add(&ident, "%s", pg->hba->own_ident.data);
     }
@@ -310,8 +319,22 @@ pg_hba_set_own(struct postgres *pg, struct pg_text *take_hba, struct pg_text *ta
 }
 
 void
+pg_hba_set_installer(struct postgres *pg, const char *role)
+{
+    struct pg_text name = {0};
+
+    if (role[0] != '\0' && strcmp(role, pg->config.superuser) != 0 && strchr(role, '\n') == NULL) {
+        pg_text_add_name(&name, role);
+    }
+    if (replace_text(&pg->hba->installer, &name)) {
+        pg_hba_put_in_force(pg);
+    }
+}
+
+void
 pg_hba_free(struct postgres *pg)
 {
+    pg_text_free(&pg->hba->installer);
     pg_text_free(&pg->hba->token_rules);
     pg_text_free(&pg->hba->own_hba);
     pg_text_free(&pg->hba->own_ident);

@@ -30,6 +30,11 @@ void pg_hba_set_member_keys(struct postgres *pg, const struct state *state);
 
 /* The same for the operator's lines. Takes both texts; false if they were already in force. */
 bool pg_hba_set_own(struct postgres *pg, struct pg_text *take_hba, struct pg_text *take_ident);
+
+/* Lets PostgreSQL's system user log in through the socket as the role that ran initdb, because
+ * pg_upgrade accepts no other role. "" ends that. */
+void pg_hba_set_installer(struct postgres *pg, const char *role);
+
 void pg_hba_free(struct postgres *pg);
 
 /* The address, HA_ADDRESS_MAX bytes, of the member that streams under that name; or NULL. */

@@ -3,10 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/postgres/access/pg_hba.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/datadir/pg_data.h"
 #include "agent/postgres/datadir/upgrade_dirs.h"
 #include "agent/postgres/process/pg_job.h"
+#include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/settings/pg_adopt.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "base/command_name.h"
@@ -17,6 +19,7 @@
 
 #define REPORT_MAX 8192
 #define REPORT_LINE_MAX 400
+#define QUESTION_MS 10000
 #define NOTE "note: "
 #define PROBLEM "problem: "
 
@@ -144,7 +147,33 @@ note_disk(struct pg_job *job, void *data)
     return HA_OK;
 }
 
+static int
+connect_primary(struct pg_job *job, void *data)
+{
+    (void)data;
+    pg_job_use_session(job, pg_postmaster_session(job->pg, job->pg->config.run_dir, "template1"));
+    return HA_OK;
+}
+
+static int
+take_installer(struct pg_job *job, void *data)
+{
+    (void)data;
+    pg_hba_set_installer(job->pg, pg_answer_get(&job->answer, 0, 0));
+    return HA_OK;
+}
+
 /* --- the job --- */
+
+/* pg_upgrade --check logs in to the running primary as the role that ran initdb, which need not be
+ * the agent's superuser. If the question fails, upgrade-job reports why. */
+static int
+admit_installer(struct pg_job *job)
+{
+    TRY(pg_job_on_loop(job, connect_primary, NULL));
+    TRY(pg_job_ask(job, "SELECT pg_catalog.pg_get_userbyid(10)", QUESTION_MS));
+    return job->answer.rc == HA_OK ? pg_job_on_loop(job, take_installer, NULL) : HA_OK;
+}
 
 /* The arguments are those that upgrade-job describes. */
 static int
@@ -209,6 +238,7 @@ carry_out(struct pg_job *job, const struct step *step)
     }
     if (kind == JOB_PREPARE) {
         TRY(upgrade_dirs_check_free(pg, err));
+        TRY(admit_installer(job));
     }
     if (JOBS[kind].before != STAGE_NONE &&
         (kind != JOB_DISCARD || step->stage == STAGE_CONVERTED)) {
@@ -263,6 +293,7 @@ on_done(struct postgres *pg, int rc, const char *text)
 
     (void)rc;
     (void)text;
+    pg_hba_set_installer(pg, "");
     /* Data of another version are for the agent that starts next. */
     if (u->changes_data && pg->tool.child == NULL && (major == 0 || major == pg->paths.major)) {
         pg_data_look(pg, tell);

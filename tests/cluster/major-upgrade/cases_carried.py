@@ -74,13 +74,17 @@ def a_schema_that_the_new_version_rejects_stops_nothing(run):
            " ALTER ROLE postgres RENAME TO founder; CREATE ROLE postgres SUPERUSER LOGIN;"
            " UPDATE pg_authid SET rolpassword = (SELECT rolpassword FROM pg_authid WHERE oid = 10)"
            " WHERE rolname = 'postgres'")
-    lab.hactl("hba", "add", "local all founder trust # without password", check=True)
+    n1.sql("ALTER ROLE founder NOLOGIN PASSWORD NULL")
+    says(upgrade(lab, NEW, "--check", status=1), "ALTER ROLE founder LOGIN")
+    n1.sql("ALTER ROLE founder LOGIN")
     sums, postmaster = up.checksums(n1), n1.postmaster()
     n1.sql("CREATE VIEW bad AS SELECT checkpoints_timed FROM pg_stat_bgwriter")
     for words in ["--check"], []:
         says(upgrade(lab, NEW, *words, status=1), "checkpoints_timed")
         up.wait_whole(lab, up.OLD, sums)
         check(postmaster.alive(), "the primary was stopped")
+    rules = n1.sql("SELECT count(*) FROM pg_hba_file_rules WHERE 'founder' = ANY (user_name)")
+    check(rules == "0", "the role of initdb can still log in without a password")
     n1.sql("DROP VIEW bad")
     upgrade(lab, NEW)
     up.wait_whole(lab, NEW, sums)
