@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/command_name.h"
+#include "base/err_rest.h"
 
 const char *
 err_code_text(int code)
@@ -142,6 +143,7 @@ err_add(struct err *err, const char *cause, const char *place_fmt, ...)
 
     if (len + n > PLACES_MAX) {
         (void)snprintf(end, room, "%s", strstr(err->text, FULL) ? "" : FULL);
+        err_rest_add(name, cause);
     } else if (same != NULL) {
         memmove(same + n, same, strlen(same) + 1);
         memcpy(same, place, n);
@@ -150,6 +152,7 @@ err_add(struct err *err, const char *cause, const char *place_fmt, ...)
         (void)snprintf(end, room, ALSO "%s: %s", name, cause);
     } else {
         (void)snprintf(end, room, "%s%s", has_more ? ", " : MORE, name);
+        err_rest_add(name, cause);
     }
     return HA_EINVAL;
 }

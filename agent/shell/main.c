@@ -39,7 +39,9 @@
 #include "agent/shell/settings/document_consumers.h"
 #include "agent/shell/stall.h"
 #include "base/command_name.h"
+#include "base/err_rest.h"
 #include "base/level.h"
+#include "base/memory.h"
 #include "base/path.h"
 #include "base/system/clock.h"
 #include "store/disk/durable.h"
@@ -558,6 +560,11 @@ check(uint64_t memory)
     static struct trust_keeper trust;
     struct postgres_config postgres;
     struct err err = {0};
+    char *more_faults = NULL;
+    size_t more_len = 0;
+    FILE *const rest = MUST(open_memstream(&more_faults, &more_len));
+
+    err_rest_collect(rest);
     int rc = config_from_env(&config, self_search_now, &err);
 
     if (rc == HA_OK) {
@@ -588,8 +595,13 @@ check(uint64_t memory)
         postgres.callbacks.on_log = print_warning;
         rc = postgres_check(&postgres, &err);
     }
+    err_rest_collect(NULL);
+    (void)fclose(rest);
     if (rc != HA_OK) {
-        fprintf(stderr, "haagent: %s\n", err.text);
+        fprintf(stderr, "haagent: %s\n%s", err.text, more_faults);
+    }
+    free(more_faults);
+    if (rc != HA_OK) {
         return 1;
     }
     for (unsigned i = 0; i < config.n_warnings; i++) {

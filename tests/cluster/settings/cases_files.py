@@ -130,8 +130,10 @@ def all_faults_of_a_file_are_named_in_one_answer(run):
     for name, text, wanted in (
             ("HA_SETTINGS_FILE", "HA_PAUSE=x\n#\nHA_LOG_LEVL=warn\nwhat\n",
              ("line 1: HA_PAUSE=x", "line 3: HA_LOG_LEVL", "line 4: invalid line")),
+            ("HA_SETTINGS_FILE", "".join(f"HA_NO_SUCH_{n}=1\n" for n in range(1, 61)),
+             [f"line {n}: HA_NO_SUCH_{n}" for n in range(1, 61)]),
             ("POSTGRESQL_CONF_FILE", "1a = 1\nwork_mem = bad\nwork_men = 1\na b c\n5e=x\n",
-             ('line 1, "1a" and line 5, "5e"', "line 2", "line 3: ", 'line 4, "a"')),
+             ('line 1, "1a" and line 5, "5e"', "line 2: ", "line 3: ", 'line 4, "a"')),
             ("HA_HBA_FILE", "host a b all trust\r\nhots a b all md5\r\n\r\nhost a b all md6\r\n",
              ("line 1: ", "line 2: invalid connection type", "line 4: invalid auth"))):
         has_all(agent(run, status=1, **{name: put(run, "wrong", text)}), *wanted)
