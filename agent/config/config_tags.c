@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "store/document/tag.h"
 #include "store/state/pins.h"
+#include "store/state/voters.h"
 
 #define NAME_LEN_MAX 32
 #define VALUE_LEN_MAX 64
@@ -140,6 +141,33 @@ is_known(const char *name)
     return false;
 }
 
+/* Other standbys do not get a reader's status, which the tags clonefrom and upstream rely on. */
+static int
+check_kind(const char *name, const struct declaration *d, const char *address, struct err *err)
+{
+    if (!is_known(name) || declaration_may_lead(d, address)) {
+        return HA_OK;
+    }
+    if (!declaration_lists_reader(d, address)) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "%s: this tag does not apply to a witness, which has no database, so remove "
+                       "it. You can give a witness only custom tags",
+                       name);
+    }
+    if (strcmp(name, "noloadbalance") == 0 || strcmp(name, "delay") == 0) {
+        return HA_OK;
+    }
+    return err_set(err,
+                   HA_EINVAL,
+                   "%s: this tag does not apply to a reader, %s. Remove the tag. A reader can have "
+                   "noloadbalance, delay and custom tags",
+                   name,
+                   strcmp(name, "clonefrom") == 0 || strcmp(name, "upstream") == 0
+                       ? "because the other standbys do not know its state"
+                       : "which never becomes the primary or confirms commits");
+}
+
 static int
 check_entry(const struct document_entry *entry, const struct declaration *d, struct err *err)
 {
@@ -162,14 +190,7 @@ check_entry(const struct document_entry *entry, const struct declaration *d, str
                        tag.name,
                        VALUE_LEN_MAX);
     }
-    if (is_known(tag.name) && !declaration_may_lead(d, entry->scope)) {
-        return err_set(err,
-                       HA_EINVAL,
-                       "%s: this tag does not apply to a witness or a reader, so remove it. You "
-                       "can give such a member only custom tags",
-                       tag.name);
-    }
-    if (take(&tag, &core, err) != HA_OK) {
+    if (check_kind(tag.name, d, entry->scope, err) != HA_OK || take(&tag, &core, err) != HA_OK) {
         return HA_EINVAL;
     }
     if (core.upstream[0] != 0 && !declaration_may_lead(d, core.upstream)) {

@@ -105,6 +105,30 @@ def check_refusals(run, a, b):
 
 
 @scenario
+def a_reader_can_be_kept_from_reads_and_delayed(run):
+    lab = labs.Lab(f"{run.dir}/c", nodes=3, readers=1, is_new=True)
+    run.labs.append(lab)
+    lab.up()
+    lab.start()
+    primary, reader = lab.wait_healthy(), lab.nodes[-1]
+    wait_http(reader, "/replica", 200)
+    lab.hactl("tags", "set", reader.name, "noloadbalance=true", check=True)
+    wait_http(reader, "/replica", 503)
+    wait_member(primary, reader, is_noloadbalance=True)
+    lab.hactl("tags", "set", reader.name, "delay=1h", check=True)
+    wait_sql(reader, "SHOW recovery_min_apply_delay", "1h")
+    primary.sql("CREATE TABLE precious ()")
+    lsn = primary.sql("SELECT pg_current_wal_flush_lsn()")
+    wait_sql(reader, f"SELECT pg_last_wal_receive_lsn() >= '{lsn}'", "t")
+    lab.hactl("switchover", "--force", check=True)
+    check(reader.sql(HAS_TABLE) == "f", "the reader has not kept its delay")
+    lab.hactl("tags", "unset", reader.name, "noloadbalance", "delay", check=True)
+    wait_sql(reader, HAS_TABLE, "t")
+    wait_http(reader, "/replica", 200)
+    lab.wait_healthy()
+
+
+@scenario
 def a_deployment_makes_tags_of_labels_and_removes_only_those(run):
     lab = run.shared()
     primary, a, b = roles(lab)
