@@ -4,7 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PERCENT_MIN 0.5 /* below it, two decimals are too imprecise to estimate the total */
+#define PERCENT_MIN 0.5  /* below it, two decimals are too imprecise to estimate the total */
+#define BYTES_MAX 0x1p55 /* 200 times as much still fits the agent's integers */
 
 static bool
 skip(const char **at, const char *text)
@@ -83,7 +84,8 @@ tally_take_line(struct tally *tally, const char *line)
     if (open == NULL || strchr(open, '%') == NULL || strstr(line, "DETAIL: ") == NULL) {
         return;
     }
-    if (tally->is_unreliable || !read_figures(open + 1, &bytes, &percent)) {
+    if (tally->is_unreliable || !read_figures(open + 1, &bytes, &percent) ||
+        tally->done_bytes + tally->zeroed_bytes + bytes > BYTES_MAX) {
         *tally = (struct tally){.is_unreliable = true};
         return;
     }
@@ -96,5 +98,7 @@ tally_take_line(struct tally *tally, const char *line)
         const double left = (tally->done_bytes + tally->zeroed_bytes) * (100 - percent) / percent;
 
         tally->total_bytes = tally->done_bytes + left;
+    } else {
+        tally->total_bytes = 0;
     }
 }

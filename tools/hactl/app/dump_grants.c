@@ -13,6 +13,7 @@
 #define NEWEST 16
 
 #define INT_BYTES 4 /* after a byte for the sign */
+#define BLOCK_BYTES 65536
 
 struct copy {
     FILE *from;
@@ -69,9 +70,16 @@ copy_string(struct copy *c, bool has_grants)
     if (len < 0) {
         return NULL;
     }
-    char *text = MUST(calloc((size_t)len + 1, 1));
-    const size_t n = fread(text, 1, (size_t)len, c->from);
+    char *text = NULL;
+    size_t n = 0;
 
+    /* In a damaged dump, the length is any number. So the text grows only with what is read. */
+    for (size_t wanted = 0; text == NULL || (n == wanted && n < (size_t)len);) {
+        wanted = (size_t)len - n > BLOCK_BYTES ? n + BLOCK_BYTES : (size_t)len;
+        text = MUST(realloc(text, wanted + 1));
+        n += fread(text + n, 1, wanted - n, c->from);
+    }
+    text[n] = '\0';
     if (has_grants) {
         blank_grants(text, c->role);
     }
@@ -141,7 +149,7 @@ bool
 dump_grants_omit(FILE *from, FILE *to, const char *role)
 {
     struct copy c = {.from = from, .to = to, .role = role};
-    char block[1 << 16];
+    char block[BLOCK_BYTES];
 
     copy_contents(&c);
     while (!c.has_ended) {
