@@ -15,6 +15,7 @@ Other options go to pytest, such as --lf, -x or --durations=20.
 """
 import argparse
 import difflib
+import fcntl
 import os
 import subprocess
 import sys
@@ -179,6 +180,18 @@ def run_pytest(args: argparse.Namespace, room: Path, env: dict[str, str]) -> int
     return max(ran, key=abs, default=PYTEST_NO_TESTS)
 
 
+def wait_for_other_run() -> None:
+    """The runs in one checkout share the build and the logs. The lock lasts until this process
+    ends. It is on a file that every user can open, and that the Debian 13 sees too."""
+    lock = os.open("pytest.ini", os.O_RDONLY)
+    try:
+        fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        print("test: waiting for another ./test in this checkout to finish", file=sys.stderr,
+              flush=True)
+        fcntl.flock(lock, fcntl.LOCK_EX)
+
+
 def run(args: argparse.Namespace) -> int:
     needs_root = not args.list and any(SUITES[s].needs_root for s in chosen_suites(args))
     if needs_root and os.geteuid() != 0:
@@ -186,6 +199,8 @@ def run(args: argparse.Namespace) -> int:
                "needs none")
     if needs_root:
         enclosure.enter_namespace()
+    if not args.list and "PYTEST_CURRENT_TEST" not in os.environ:  # a test may start a run itself
+        wait_for_other_run()
     if not args.no_build:
         prepare(args)
     if args.full:

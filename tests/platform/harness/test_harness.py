@@ -158,6 +158,18 @@ def test_a_signal_leaves_no_process_namespace_mount_or_file(copy, jobs, end):
     assert "left-behind" not in pathlib.Path("/proc/mounts").read_text()
 
 
+def test_a_second_run_in_a_checkout_waits_for_the_first(copy):
+    with begin(copy, [ENDLESS, GOOD], "never_ends") as first:
+        wait_for("it to begin", (copy / "began").exists)
+        with begin(copy, [ENDLESS, GOOD], "is_good") as second:
+            said = second.stdout.readline()
+            has_run = (copy / "closed").exists()
+            first.terminate()
+            first.communicate()
+            assert "waiting for another ./test" in said and not has_run
+            assert second.communicate()[0].splitlines()[-1] == "1 passed, 0 failed, 0 skipped"
+
+
 @pytest.mark.parametrize("without, lack", [("--reuid=65534", "need root"),
                                            ("--bounding-set=-sys_admin", "allows none")])
 def test_a_machine_that_cannot_run_clusters_hears_one_sentence(place, without, lack):
