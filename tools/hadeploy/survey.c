@@ -79,29 +79,50 @@ may_be_own_service(const char *name, const char *stack)
             matches(name, "_(database|pgpool|pgbouncer)$"));
 }
 
-/* A service that Docker lists but cannot inspect is left out if it belongs to another stack. */
-static json_t *
-ask_services(struct deployment *d, const char *stack)
-{
-    const json_t *words = QUESTION(ask_objects, "service");
-    const struct outcome answer = ask("services", words);
-    json_t *services = answer.status == INCOMPLETE ? parse(answer.text) : NULL;
+struct objects {
+    json_t *inspected;      /* NULL if Docker has not answered */
+    json_t *missing;        /* the name and the ID of each that Docker lists but cannot inspect */
+    struct outcome failure; /* why it cannot */
+};
 
-    if (services == NULL) {
-        return ask_json(d, "services", words);
+/* `name_path` says where an inspected object has its name. */
+static struct objects
+ask_all(struct deployment *d, const char *kind, const json_t *words, const char *name_path)
+{
+    const char *key = format("%ss", kind);
+    const struct outcome answer = ask(key, words);
+    json_t *inspected = answer.status == INCOMPLETE ? parse(answer.text) : NULL;
+
+    if (inspected == NULL) {
+        return (struct objects){.inspected = ask_json(d, key, words)};
     }
-    json_t *rows = ask_rows(d, "service", "[{{json .Name}}]");
-    const json_t *row;
+    json_t *rows = ask_rows(d, kind, "[{{json .Name}},{{json .ID}}]");
+    json_t *missing = json_array();
+    json_t *row;
     const char *name;
 
     json_object_foreach(rows, name, row)
     {
-        if (may_be_own_service(name, stack) && swarm_find(services, "Spec.Name", name) == NULL) {
-            note_failure(d, format("service %s", name), &answer);
+        if (swarm_find(inspected, name_path, name) == NULL) {
+            (void)json_array_append(missing, row);
+        }
+    }
+    return (struct objects){rows != NULL ? inspected : NULL, missing, answer};
+}
+
+/* A service that Docker lists but cannot inspect is left out if it belongs to another stack. */
+static json_t *
+ask_services(struct deployment *d, const char *stack)
+{
+    const struct objects all = ask_all(d, "service", QUESTION(ask_objects, "service"), "Spec.Name");
+
+    EACH(row, all.missing) {
+        if (may_be_own_service(text_at(row, 0), stack)) {
+            note_failure(d, format("service %s", text_at(row, 0)), &all.failure);
             return NULL;
         }
     }
-    return rows != NULL ? services : NULL;
+    return all.inspected;
 }
 
 /* Docker 29 lists a network for which Swarm has found no addresses, but cannot inspect it. Such a
@@ -109,29 +130,18 @@ ask_services(struct deployment *d, const char *stack)
 static json_t *
 ask_networks(struct deployment *d)
 {
-    const json_t *words = QUESTION(ask_objects, "network", "--filter=scope=swarm");
-    const struct outcome answer = ask("networks", words);
-    json_t *networks = answer.status == INCOMPLETE ? parse(answer.text) : NULL;
+    const struct objects all =
+        ask_all(d, "network", QUESTION(ask_objects, "network", "--filter=scope=swarm"), "Name");
 
-    if (networks == NULL) {
-        return ask_json(d, "networks", words);
+    EACH(row, all.missing) {
+        json_t *network = json_object();
+
+        put_text(network, "Name", text_at(row, 0));
+        put_text(network, "Id", text_at(row, 1));
+        put_text(network, "Error", error_of(&all.failure));
+        (void)json_array_append_new(all.inspected, network);
     }
-    json_t *rows = ask_rows(d, "network", "[{{json .Name}},{{json .ID}}]");
-    const json_t *row;
-    const char *name;
-
-    json_object_foreach(rows, name, row)
-    {
-        if (swarm_find(networks, "Name", name) == NULL) {
-            json_t *network = json_object();
-
-            put_text(network, "Name", name);
-            put_text(network, "Id", text_at(row, 1));
-            put_text(network, "Error", error_of(&answer));
-            (void)json_array_append_new(networks, network);
-        }
-    }
-    return rows != NULL ? networks : NULL;
+    return all.inspected;
 }
 
 void
