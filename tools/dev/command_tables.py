@@ -6,8 +6,8 @@ import json
 import re
 import shlex
 import textwrap
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -76,6 +76,8 @@ def entries(macro: str) -> list[list[str]]:
 OPTIONS = {name: Option(f"--{name}", value, text) for name, value, text in
            [(row[2], row[3], row[5]) for row in entries("OPTION")]
            + [(row[1], row[2], row[3]) for row in entries("SCRIPT_OPTION")]}
+OWN_HELP = {(command, name): replace(OPTIONS[name], help=text)
+            for command, name, text in entries("OPTION_HELP")}
 
 
 def own_commands() -> Iterator[Command]:
@@ -87,7 +89,8 @@ def own_commands() -> Iterator[Command]:
             group = row[0]
         elif macro == "COMMAND":
             _, name, arguments, summary, options, ignored, example, description = row
-            yield Command(group, name, arguments, summary, [known[o] for o in options.split()],
+            yield Command(group, name, arguments, summary,
+                          [OWN_HELP.get((name, o), known[o]) for o in options.split()],
                           example, description, re.sub(r"\b[a-z][\w-]*", r"--\g<0>", ignored))
 
 
@@ -239,6 +242,10 @@ def help_text() -> str:
 
 # ---- docs/reference/hawser.md ----
 
+def option_list(options: Iterable[Option]) -> str:
+    return "".join(fill(f"- `{option.usage()}`: {option.help}", "", 2, 120) for option in options)
+
+
 def page() -> str:
     parts = [PAGE_HEAD]
     for title, members in grouped(OWN).items():
@@ -247,9 +254,9 @@ def page() -> str:
             usage = " ".join([c.usage(), *(f"[{option.name}]" for option in c.options)])
             parts += [f"### {c.name}\n", fill(f"`{usage}`", width=120),
                       *(fill(paragraph, width=120) for paragraph in c.description.split("\n")),
-                      "" if c.example == c.usage() else f"    {c.example}\n"]
-    parts += ["## Options\n", "".join(fill(f"- `{option.usage()}`: {option.help}", "", 2, 120)
-                                      for option in OPTIONS.values())]
+                      "" if c.example == c.usage() else f"    {c.example}\n",
+                      option_list(o for o in c.options if o in OWN_HELP.values())]
+    parts += ["## Options\n", option_list(OPTIONS.values())]
     return "\n".join(filter(None, parts))
 
 

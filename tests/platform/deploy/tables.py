@@ -70,6 +70,13 @@ def each_command_has_help_with_its_options_and_an_example():
         yield f"without a command: {alone}"
 
 
+def a_command_can_have_its_own_help_for_a_shared_option():
+    for (command, name), option in command_tables.OWN_HELP.items():
+        shown = " ".join(without_docker("hawser", "help", *command.split()).stdout.split())
+        if option.help not in shown or command_tables.OPTIONS[name].help in shown:
+            yield f"{command} --{name}: {shown}"
+
+
 def a_mistyped_word_gets_a_suggestion():
     for words, status, meant in (
             ("stauts", 2, "status"), ("swichover n2 --at 3:00", 2, "switchover"),
@@ -115,5 +122,6 @@ def a_command_of_hactl_gets_its_arguments_unchanged():
 
 CHECKS = (the_script_has_each_step_and_uses_only_known_decisions_and_fields,
           each_command_has_help_with_its_options_and_an_example, a_mistyped_word_gets_a_suggestion,
+          a_command_can_have_its_own_help_for_a_shared_option,
           both_shells_complete_the_words_of_both_programs,
           a_command_of_hactl_gets_its_arguments_unchanged)
