@@ -110,6 +110,7 @@ struct api_view {
     const char *certificate_problem;   /* NULL = none */
     const char *restart_waits;         /* why hawser-node does not restart it; NULL = none */
     const char *restore_failure;       /* "" = none so far; NULL without HA_RESTORE_FROM */
+    const char *restore_phase;         /* a PHASE_* code; set if restore_failure is */
     struct api_copy backup_copy;       /* of the job that runs on this member */
     const char *backups_open_at;       /* the time of a copy on this member; NULL = none */
     bool are_backups_exposed;          /* they are on remote storage, and not encrypted */

@@ -166,6 +166,7 @@ backup_put_status(json_t *object, const struct picture *p)
         json_t *restore = json_object();
 
         put_text(restore, "failure", p->view->restore_failure);
+        put_text(restore, "phase", p->view->restore_phase);
         (void)json_object_set_new(object, "restore", restore);
     }
     if (r.repository == 0) {

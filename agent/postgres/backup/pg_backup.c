@@ -16,6 +16,7 @@
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "base/path.h"
+#include "base/phase.h"
 #include "base/system/clock.h"
 #include "base/text.h"
 
@@ -32,6 +33,7 @@ struct pg_backup {
     bool has_cloned;
     int64_t restore_at_ms;
     char restore_failure[HA_ERR_TEXT_MAX]; /* of the last attempt */
+    char restore_phase[PHASE_MAX];         /* "" = habackup has reported none yet */
     uint8_t needed_major;
 };
 
@@ -155,6 +157,9 @@ on_line(struct pg_job *job, void *data, const char *line)
     } else if (text_begins(line, NEEDS_MAJOR)) {
         fetch->major = (uint8_t)strtoul(line + strlen(NEEDS_MAJOR), NULL, 10);
     } else {
+        if (text_begins(line, PHASE_LINE)) {
+            (void)text_copy(job->pg->backup->restore_phase, PHASE_MAX, line + strlen(PHASE_LINE));
+        }
         pg_job_take_progress(job, line);
     }
     return true;
@@ -189,6 +194,7 @@ note_restore(struct pg_job *job, void *data)
 
     b->restore_failure[0] = '\0';
     b->needed_major = fetch->major;
+    (void)text_copy(b->restore_phase, PHASE_MAX, job->status == 0 ? PHASE_FINISHING : "");
     if (job->status != 0) {
         memcpy(b->restore_failure, fetch->said, sizeof b->restore_failure);
         b->restore_at_ms = clock_ms() + RESTORE_PAUSE_MS;
@@ -236,6 +242,12 @@ const char *
 pg_backup_restore_failure(const struct postgres *pg)
 {
     return pg->backup->restore_failure;
+}
+
+const char *
+pg_backup_restore_phase(const struct postgres *pg)
+{
+    return pg->backup->restore_phase[0] != '\0' ? pg->backup->restore_phase : PHASE_PREPARING;
 }
 
 uint8_t

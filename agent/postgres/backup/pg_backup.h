@@ -56,6 +56,9 @@ pg_backup_clone(struct pg_job *job, const char *data, const struct pg_source *so
 /* Why the last restore has failed, in full; "" = it has not. */
 const char *pg_backup_restore_failure(const struct postgres *pg);
 
+/* The PHASE_* code of that restore. */
+const char *pg_backup_restore_phase(const struct postgres *pg);
+
 /* The other major version without which the last restore has failed; 0 = none. */
 uint8_t pg_backup_needed_major(const struct postgres *pg);
 

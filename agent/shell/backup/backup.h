@@ -29,6 +29,7 @@ void agent_backup_on_proposed(struct agent *agent, int rc);
 
 /* As struct api_view has it. */
 const char *agent_backup_restore_failure(const struct agent *agent);
+const char *agent_backup_restore_phase(const struct agent *agent);
 
 /* How far the job is that runs here. */
 struct api_copy agent_backup_copy(const struct agent *agent);

@@ -155,6 +155,7 @@ view_now(const struct agent *agent)
                              .audit_problem = agent->audit_problem,
                              .restart_waits = restart_waits(agent),
                              .restore_failure = agent_backup_restore_failure(agent),
+                             .restore_phase = agent_backup_restore_phase(agent),
                              .backup_copy = agent_backup_copy(agent),
                              .backups_open_at = backup_open_time(agent),
                              .are_backups_exposed = agent->config.backup.is_remote_unencrypted,

@@ -76,6 +76,8 @@ def jobs_show_their_progress_at_a_terminal(run):
     run.found_again("latest")
     wait_for("the status to show the restore", lambda: re.search(
         f"Restoring: {PROGRESS}", run.hactl("status", status=None)), 120)
+    restore = n1.status()["restore"]
+    check(restore["phase"] in ("restoring_files", "replaying_wal", "finishing"), restore)
 
 
 @only_full
