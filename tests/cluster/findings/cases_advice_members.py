@@ -150,10 +150,13 @@ def the_advice_for_an_expelled_member_works(run):
 
 @scenario
 def a_change_of_votes_that_a_disk_holds_up_ends_by_itself(run):
-    """The primary must record the new voters, and the disk of its agent stands still."""
+    """The primary must record the new voters, and the disk of its agent stands still.
+
+    A removal begins when a majority of those that stay have applied the new list. With libraft
+    0.15, the primary applies nothing that its disk has not stored, so two others must stay."""
     if not disks.are_available():
         raise Skip("there are no loop devices")
-    lab = run.cluster(start=False, lease_ms=30000, env={**SMALL_WAL, "HA_SYNC": "off"})
+    lab = run.cluster(nodes=4, start=False, lease_ms=30000, env={**SMALL_WAL, "HA_SYNC": "off"})
     n1 = lab.nodes[0]
     disk = disks.Disk(n1)
     n1.env["PGDATA"] = n1.pgdata = f"{n1.dir}/pgdata"
@@ -165,4 +168,4 @@ def a_change_of_votes_that_a_disk_holds_up_ends_by_itself(run):
     with frozen(disk) as thaw:
         members_by_hactl(lab, "remove", leaving.name)
         follow(lab, "vote_changes", before=asks_for("ends automatically", thaw), nodes=[leader])
-    wait_members(lab, [n1, leader])
+    wait_members(lab, [n for n in lab.nodes if n is not leaving])
