@@ -720,7 +720,7 @@ no_standby_is_shown_ahead_of_its_primary(void **state)
                               json_string("0/5000168"));
     (void)pthread_mutex_unlock(&mutex);
     ASK(&said, "status");
-    assert_non_null(strstr(said.out, "| Standby | streaming |  2 | 0/5000100 |"));
+    assert_non_null(strstr(said.out, "| Standby | streaming |        2 | 0/5000100 |"));
 }
 
 static void

@@ -203,7 +203,7 @@ render_table(const json_t *picture, bool has_color, bool is_verbose, FILE *to)
 
     title_of(picture, title, sizeof title);
     table_init(&t, title);
-    table_columns(&t, "Member|Host|Role|State|>TL|>LSN|>Lag");
+    table_columns(&t, "Member|Host|Role|State|>Timeline|>LSN|>Lag");
     if (is_verbose) {
         table_columns(&t, ">Lease|Raft");
     }
@@ -266,12 +266,11 @@ static void
 print_reign(const json_t *p, FILE *to)
 {
     if (picture_int(p, "reign.reign") == 0) {
-        (void)fputs("Reign: none yet\n", to);
+        (void)fputs("Last chosen primary: none yet\n", to);
         return;
     }
     (void)fprintf(to,
-                  "Reign %s: %s since %s (%s)%s\n",
-                  picture_number(p, "reign.reign"),
+                  "Last chosen primary: %s since %s (%s)%s\n",
                   picture_word(p, "reign.holder"),
                   picture_word(p, "reign.since"),
                   picture_word(p, "reign.why"),
@@ -469,7 +468,7 @@ render_history(const json_t *page, FILE *to)
     const json_t *reigns = list_of(page, "reigns");
 
     table_init(&t, "Primaries");
-    table_columns(&t, "Member|Since|>TL|>Fork LSN|Why");
+    table_columns(&t, "Member|Since|>Timeline|>Fork LSN|Why");
     for (size_t i = 0; i < json_array_size(reigns); i++) {
         const json_t *r = json_array_get(reigns, i);
         const char *name = picture_text(r, "holder_name");
