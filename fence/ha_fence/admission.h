@@ -5,6 +5,7 @@
 #define HA_FENCE_ADMISSION_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 void fence_init_admission(void);
 
@@ -13,5 +14,8 @@ bool fence_is_gateway_role(const char *name);
 
 /* This session only looks up a verifier for Pgpool-II. */
 bool fence_is_gateway_lookup(void);
+
+/* The last time at which the server may have got other rules of access, as a TimestampTz. */
+int64_t fence_rules_changed_at(void);
 
 #endif

@@ -8,8 +8,6 @@
 
 #include "postgres.h"
 
-#include <sys/stat.h>
-
 #include "access/xact.h"
 #include "catalog/pg_database.h"
 #include "libpq/auth.h"
@@ -23,6 +21,7 @@
 #include "utils/timestamp.h"
 
 #include "fence/gateway_login.h"
+#include "fence/ha_fence/admission.h"
 #include "fence/ha_fence/leftovers.h"
 #include "fence/ha_fence/pooling.h"
 #include "fence/ha_fence/resting.h"
@@ -81,21 +80,6 @@ has_password(const char *role)
 #endif
 
     return get_role_password(role, &why) != NULL;
-}
-
-/* Beside a broken file of settings, a reload takes pg_hba.conf and leaves PgReloadTime alone. */
-int64_t
-fence_rules_changed_at(void)
-{
-    struct stat rules;
-
-    if (stat(HbaFileName, &rules) != 0) {
-        return GetCurrentTimestamp();
-    }
-    const TimestampTz written_at =
-        time_t_to_timestamptz(rules.st_mtim.tv_sec) + rules.st_mtim.tv_nsec / 1000;
-
-    return Max(written_at, PgReloadTime);
 }
 
 static bool

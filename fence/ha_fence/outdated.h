@@ -6,14 +6,9 @@
 #ifndef HA_FENCE_OUTDATED_H
 #define HA_FENCE_OUTDATED_H
 
-#include <stdint.h>
-
 struct Node;
 
 void fence_init_outdated(void);
-
-/* The last time at which the server may have got other rules of access, as a TimestampTz. */
-int64_t fence_rules_changed_at(void);
 
 /* Before each utility statement. */
 void fence_outdate_sessions(const struct Node *statement);
