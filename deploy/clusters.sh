@@ -87,7 +87,7 @@ is_inherited() {
         return
     fi
     [[ $1 != NOTIFY_SECRET || $value != "$STACK"_* ]] || return 1
-    users=$(setting="$1=$value" awk 'substr($0, length($1) + 2) == ENVIRON["setting"] {print $1}' <<<"$2")
+    users=$(setting="$1=$(template_escape "$value")" awk 'substr($0, length($1) + 2) == ENVIRON["setting"] {print $1}' <<<"$2")
     if [ -n "$users" ]; then
         grep -qvxF "${STACK}_database" <<<"$users"
     else # if the original's settings are known, they differ

@@ -33,6 +33,12 @@ quoted() {
     printf '%s\n' "${words[*]}"
 }
 
+# For a user's text in a field that Swarm reads as a template, and for reading it back (tools/hadeploy/template.c).
+# shellcheck disable=SC2016 # a template of Docker's
+ESCAPED_BRACES='{{`{{`}}'
+template_escape() { printf '%s' "${1//'{{'/"$ESCAPED_BRACES"}"; }
+template_unescape() { printf '%s' "${1//"$ESCAPED_BRACES"/'{{'}"; }
+
 # The fields of tools/hadeploy/commands.def, which hadeploy gets as its request.
 declare -A option=([resolve]=always [lost]='not asked' [program]=${HAWSER_LAUNCHER:-$(quoted "$0")}
     [image_of_database]=$RELEASE_DATABASE_IMAGE [image_of_pgpool]=$RELEASE_PGPOOL_IMAGE

@@ -15,6 +15,23 @@ as_hactl() {
     echo "HACTL_AS=$name"
 }
 
+# Whether the command line $2... of hactl has an option that matches the pattern $1. A value, such as a query, can
+# look like an option.
+has_hactl_option() {
+    local pattern=$1 verb=''
+    while shift && [[ $# -gt 0 && $1 != -- ]]; do
+        # shellcheck disable=SC2053 # a pattern
+        if [[ $1 != -?* ]]; then
+            verb=${verb:-$1}
+        elif [[ ${1%%=*} = $pattern ]]; then
+            return 0
+        elif [[ -n ${HACTL_VALUE_OF[$verb $1]:-}${HACTL_VALUE_OF[$1]:-} ]]; then
+            shift
+        fi
+    done
+    return 1
+}
+
 # ---- where hactl runs ----
 
 find_stack() {
@@ -24,7 +41,9 @@ find_stack() {
 }
 
 # These commands work on the files of a database container. The words are those of the command line.
-needs_database() { [[ "$1 ${2:-}" = @(app restore|backups open|backups dump|backups close) && " $*" != *' --node'* ]]; }
+needs_database() {
+    [[ "$1 ${2:-}" = @(app restore|backups open|backups dump|backups close) ]] && ! has_hactl_option --node "$@"
+}
 needs_login() { [[ $1 = @(query|doctor|report|reindex|app|import) ]]; }
 
 inspect_database() { timeout "$DOCKER_SECONDS" docker service inspect --format "$1" "${STACK}_database"; }
@@ -37,7 +56,7 @@ begin_member_session() {
         case $line in
         source=*) options+=(--secret "$line") ;;
         hawser.*_IP=* | hawser.*_IPS=*) options+=(--env "${line#hawser.}") ;;
-        *) [[ ! $line =~ ^($SESSION_VARIABLES)= ]] || options+=(--env "$line") ;;
+        *) [[ ! $line =~ ^($SESSION_VARIABLES)= ]] || options+=(--env "$(template_unescape "$line")") ;;
         esac
     done < <(inspect_database '{{range $k, $v := .Spec.Labels}}{{$k}}={{println $v}}{{end}}
         {{- with .Spec.TaskTemplate.ContainerSpec}}{{range .Env}}{{println .}}{{end}}
@@ -167,7 +186,7 @@ edit_and_apply() {
     else
         run_in_session "${words[@]}" || status=$?
     fi
-    if [ "$status" -eq 0 ] && ! contains --dry-run "$@"; then
+    if [ "$status" -eq 0 ] && ! has_hactl_option --dry-run "$@"; then
         rm -f "$file"
     else
         say "your edits were saved. To try again, correct the file and run: $(me "${again[@]}")" >&2
@@ -196,7 +215,7 @@ run_in_session() {
     local input='' input_kind='' editor=() status=0
     local options=(-e "$(as_hactl)" -e TERM -e NO_COLOR)
     # The container has the superuser's password, and PGPASSWORD would replace it.
-    [[ " $*" != *' '@(psql|-U|--user)* ]] || options+=(-e PGPASSWORD)
+    if [[ $1 = app && ${2:-} = psql ]] || has_hactl_option '@(-U*|--user*)' "$@"; then options+=(-e PGPASSWORD); fi
     doing ''
     hactl_run=("$session" "/dev/shm/hactl-$(random_text)")
     meet_needs "$@"
@@ -216,7 +235,7 @@ run_in_session() {
     if [[ -t 0 && -t 2 ]] && is_in_foreground; then
         # Docker's terminal would mix the errors into a redirected output, and change its line ends.
         if [ -t 1 ]; then options+=(-it); else options+=(-i -e HACTL_ASKS=1); fi
-        [ -t 1 ] || ! contains --password "$@" || { hides_input=1; stty -echo; }
+        [ -t 1 ] || ! has_hactl_option --password "$@" || { hides_input=1; stty -echo; }
     elif [ -n "$input" ]; then
         options+=(-i) # otherwise Docker would swallow the rest of a script
     fi

@@ -40,8 +40,13 @@ check_new_secret() {
 
 # A service whose tasks run once. The arguments are those of `docker service create`.
 create_task() {
+    local before='' word words=()
+    for word; do
+        [[ $before != --@(env|mount) || $word != *'{{'* ]] || word=$(template_escape "$word")
+        words+=("$word") before=$word
+    done
     docker service create --detach --no-resolve-image ${REGISTRY_LOGIN:+"$REGISTRY_LOGIN"} --restart-condition none \
-        --no-healthcheck "$@"
+        --no-healthcheck "${words[@]}"
 }
 
 # For a subshell, which removes the service $1 when it ends. A signal waits until Docker has made the service.

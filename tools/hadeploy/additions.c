@@ -274,6 +274,19 @@ role_secrets_of_pgpool(const struct deployment *d)
                                                                       : env_get("ROLE_SECRETS"));
 }
 
+static void
+add_extras(struct deployment *d)
+{
+    json_t *environment = mapping_at(d->additions, "services.database.environment");
+    const json_t *value;
+    const char *name;
+
+    json_object_foreach(d->extras, name, value)
+    {
+        put_text(environment, name, template_escape(json_string_value(value)));
+    }
+}
+
 void
 additions_find(struct deployment *d)
 {
@@ -288,7 +301,7 @@ additions_find(struct deployment *d)
     }
     add_named_secret(d, "WEBHOOK_SECRET", "HA_WEBHOOK_SECRET", "only-for-the-check");
     add_named_secret(d, "NOTIFY_SECRET", "HA_NOTIFY", "https://check.invalid/");
-    (void)json_object_update(mapping_at(d->additions, "services.database.environment"), d->extras);
+    add_extras(d);
     EACH_IN(name, env_list("ROLE_SECRETS")) {
         (void)add_mount(d->additions, "database", "secret", name, format("roles/%s", name));
         if (names_contain(role_secrets_of_pgpool(d), name)) {

@@ -13,9 +13,10 @@
 #define NUMBERS "target published mode replicas parallelism max_* retries soft hard nofile nproc"
 #define BOOLEANS "read_only disable privileged stdin_open tty nocopy"
 
-/* Of NAME, NAME-default and NAME?message; with a colon, an empty variable counts as unset. */
+/* Of NAME, NAME-default and NAME?message; with a colon, an empty variable counts as unset.
+ * In a template of Swarm, only the compose file's own text may have actions. */
 static const char *
-expanded(const char *form)
+expanded(const char *form, bool is_template)
 {
     const char *rest = form + strspn(form, NAME_LETTERS);
     const char *name = format("%.*s", (int)(rest - form), form);
@@ -29,11 +30,14 @@ expanded(const char *form)
     if (is_unset && *rest == '?') {
         TELL("fault a compose file of the stack needs %s: %s", name, rest + 1);
     }
-    return is_unset && *rest == '-' ? rest + 1 : env_get(name);
+    if (is_unset && *rest == '-') {
+        return rest + 1;
+    }
+    return is_template ? template_escape(env_get(name)) : env_get(name);
 }
 
 static json_t *
-filled(json_t *scalar)
+fill(json_t *scalar, bool is_template)
 {
     const char *text = json_string_value(scalar);
     const char *done = "";
@@ -45,12 +49,25 @@ filled(json_t *scalar)
         const bool has_braces = at[1] == '{' && strchr(at, '}') != NULL;
         const char *form = at + 1 + has_braces;
         const size_t len = has_braces ? strcspn(form, "}") : strspn(form, NAME_LETTERS);
-        const char *value = at[1] == '$' ? "$" : expanded(format("%.*s", (int)len, form));
+        const char *value =
+            at[1] == '$' ? "$" : expanded(format("%.*s", (int)len, form), is_template);
 
         done = format("%s%.*s%s", done, (int)(at - text), text, value);
         text = form + len + (has_braces || at[1] == '$');
     }
     return json_string_nocheck(format("%s%s", done, text));
+}
+
+static json_t *
+filled(json_t *scalar)
+{
+    return fill(scalar, false);
+}
+
+static json_t *
+filled_as_template(json_t *scalar)
+{
+    return fill(scalar, true);
 }
 
 static json_t *
@@ -157,10 +174,42 @@ compose_add(json_t *stack, const char *text)
     return compose_merge(stack, file);
 }
 
+/* The keys in `templates` hold the fields that Swarm expands. */
+static json_t *
+filled_mapping(json_t *mapping, const char *templates)
+{
+    json_t *done = json_object();
+    const char *key;
+    json_t *value;
+
+    json_object_foreach(mapping, key, value)
+    {
+        (void)json_object_set(
+            done,
+            key,
+            merged(NULL, value, names_contain(templates, key) ? filled_as_template : filled));
+    }
+    return done;
+}
+
 json_t *
 compose_filled(json_t *stack)
 {
-    return merged(NULL, stack, filled);
+    json_t *rest = json_copy(stack);
+    json_t *services = json_object();
+    const char *name;
+    json_t *service;
+
+    json_object_foreach(json_object_get(stack, "services"), name, service)
+    {
+        (void)json_object_set(
+            services, name, filled_mapping(service, "environment hostname volumes"));
+    }
+    (void)json_object_set(rest, "services", json_object()); /* the key keeps its place */
+    json_t *done = filled_mapping(rest, "volumes");
+
+    (void)json_object_set(done, "services", services);
+    return done;
 }
 
 json_t *

@@ -85,7 +85,7 @@ add_variables(const struct deployment *d, json_t *words, const json_t *job)
         if (job == NULL || !same(text_of(variables_of(job), name), text_of(wanted, name))) {
             ADD(words,
                 job == NULL ? "--env" : "--env-add",
-                format("%s=%s", name, text_of(wanted, name)));
+                format("%s=%s", name, template_escape(text_of(wanted, name))));
         }
     }
 }

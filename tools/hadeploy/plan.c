@@ -306,7 +306,7 @@ directories_of(const struct service *s)
     json_object_foreach(s->wanted, name, value)
     {
         if (matches(name, "^mount ") && *text_of(s->wanted, name) == '/') {
-            (void)json_array_append(all, value);
+            ADD(all, template_unescape(json_string_value(value)));
         }
     }
     return all;

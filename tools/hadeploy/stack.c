@@ -229,8 +229,8 @@ add_directory(json_t *database, const char *path, bool is_read_only)
     json_t *entry = json_pack("{s:s, s:b}", "type", "bind", "read_only", is_read_only);
 
     if (*path == '/') {
-        put_text(entry, "source", path);
-        put_text(entry, "target", path);
+        put_text(entry, "source", template_escape(path));
+        put_text(entry, "target", template_escape(path));
         (void)json_array_append_new(list_at(database, "volumes"), entry);
     }
 }

@@ -249,7 +249,7 @@ variables_of(const json_t *service)
                  name,
                  matches(value, "^\\{\\{index ")
                      ? text_of(below(service, "Spec.Labels"), format("hawser.%s", name))
-                     : value);
+                     : template_unescape(value));
     }
     return all;
 }

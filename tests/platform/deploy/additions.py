@@ -1,4 +1,6 @@
 """Init scripts, and variables and secrets of other programs, reach the databases' service."""
+import re
+
 from harness import check
 import rotations
 
@@ -66,4 +68,30 @@ def scripts_variables_and_secrets_of_other_programs_reach_the_databases():
             swarm.hawser("check", refusal)
 
 
-CHECKS = (scripts_variables_and_secrets_of_other_programs_reach_the_databases,)
+def expanded(template):
+    """As Swarm does it. An action other than a constant text gives a mark instead."""
+    return re.sub(r"\{\{(?:`([^`]*)`\}\}|.*?\}\}|)", lambda found: found[1] or "<action>",
+                  template)
+
+
+def braces_in_a_setting_stay_text():
+    texts = {"HA_BACKUP_DRILL_SQL": "SELECT cardinality('{{1,2},{3,4}}'::int[]) = 4",
+             "HA_BACKUP": "/srv/{{.Node.ID}}", "AWS_TAG": "{{index {{{ {{`{{`}} }}"}
+    lines = "".join(f"{name}={text}\n" for name, text in texts.items())
+    with rotations.deployed(lines) as swarm:
+        got = {name: expanded(value) for name, value in swarm.variables().items()}
+        yield from map(str, (texts | {"MY_NODE_HOSTNAME": "<action>"}).items() - got.items())
+        mounts = [(expanded(mount["Source"]), expanded(mount["Target"]))
+                  for mount in swarm.task()["Mounts"] if mount["Type"] == "bind"]
+        check(mounts == [(texts["HA_BACKUP"],) * 2], mounts)
+        swarm.hawser("check")
+        tried = [expanded(word) for word in swarm.typed().split() if "source=/srv/" in word]
+        check(tried and all(f"source={texts['HA_BACKUP']}" in word for word in tried), tried)
+        before = swarm.task()
+        swarm.hawser("deploy")
+        check(swarm.task() == before, "a second deployment changes the tasks")
+        check(texts["HA_BACKUP_DRILL_SQL"] in swarm.hawser("deployed"), "it is read back escaped")
+
+
+CHECKS = (scripts_variables_and_secrets_of_other_programs_reach_the_databases,
+          braces_in_a_setting_stay_text)

@@ -79,6 +79,10 @@ def arguments_input_zone_and_exit_status_arrive():
                         TZ="Asia/Tokyo", PGPASSWORD="mine"),
             "doctor read <> in <Asia/Tokyo> as <hawser hactl> with <>",
             "query read <input> in <Asia/Tokyo> as <hawser> with <mine>")
+        for query in "SELECT 'made with psql'", "SELECT 2 -Used", "--user", "psql":
+            yield from lacks(swarm.shell(f"hawser query -c {shlex.quote(query)}",
+                                         PGPASSWORD="mine"), "with <>")
+        yield from lacks(swarm.shell("hawser query --user=shop -c x", PGPASSWORD="mine"), "<mine>")
         swarm.plays("exit 3")
         yield from lacks(swarm.shell("hawser doctor", status=3), "hawser status")
 
