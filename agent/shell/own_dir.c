@@ -12,6 +12,7 @@
 
 #include "agent/log/log.h"
 #include "base/log_level.h"
+#include "base/quote.h"
 
 #define OTHERS_WRITE ((mode_t)(S_IWGRP | S_IWOTH))
 
@@ -94,7 +95,7 @@ secure_way(const char *path, uid_t uid, gid_t gid, struct err *err)
                          "%s is a symbolic link that belongs to PostgreSQL's user, so the agent "
                          "does not trust it. If you created it, run: chown -h root %s",
                          part,
-                         part);
+                         quote_shell(part).text);
         } else if (S_ISDIR(st.st_mode) && *end != '\0') {
             rc = secure_parent(part, &st, uid, gid, err);
         }
@@ -133,7 +134,7 @@ own_dir_check(const char *path, struct err *err)
                        "Otherwise empty the directory",
                        path,
                        st.st_uid,
-                       path);
+                       quote_shell(path).text);
     }
     return HA_OK;
 }

@@ -1371,7 +1371,8 @@ All commands accept these options. A command refuses any other option unless it 
 	suggests in its advice.
 
 	*HACTL_AS* is the command that the advice shows in place of _hactl_, such as the name of
-	your script. It does not change JSON or data, such as the rows of a query.
+	your script. It never changes data, such as the rows of a query. Advice that comes from
+	an agent shows the agent's *HAWSER_COMMAND* instead.
 
 	*HACTL_START* is the command that the advice shows for starting a stopped node. *hactl*
 	appends the node's address to it.

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/quote.h"
 #include "base/system/timestamp.h"
 #include "tools/hadeploy/deployment.h"
 
@@ -45,7 +46,7 @@ images_name(struct deployment *d)
         const char *value = env_get_or(variable, image_of_release(kind));
 
         if (*env_place(variable) == '\0' && !same(value, image_of_release(kind))) {
-            overrides = format("%s%s=%s ", overrides, variable, value);
+            overrides = format("%s%s=%s ", overrides, variable, quote_shell(value).text);
         }
         env_export(variable, value);
         needs_login |= strchr(value, '/') != NULL;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/quote.h"
 #include "tools/hadeploy/deployment.h"
 
 /* Lines of NAME=value. The libraries are those that sort text. */
@@ -54,7 +55,7 @@ static const char *
 build_arguments(const json_t *image, const json_t *facts)
 {
     const char *base = image_label(image, "base.name");
-    const char *all = *base != '\0' ? format(" --build-arg BASE=%s", base) : "";
+    const char *all = *base != '\0' ? format(" --build-arg BASE=%s", quote_shell(base).text) : "";
 
     EACH_IN(name, split("EXTENSIONS LOCALES JIT")) {
         if (*text_of(facts, name) != '\0') {

@@ -11,6 +11,7 @@
 #include "agent/core/view/damage.h"
 #include "base/command_name.h"
 #include "base/level.h"
+#include "base/quote.h"
 
 #define WORDS_MAX (400 + COMMAND_NAME_MAX)
 
@@ -171,7 +172,7 @@ say_healing(const struct picture_member *m, char out[WORDS_MAX])
             : phase == HEAL_FAILED
                 ? "Rebuilding this standby did not fix the problem. Read its log, and then "
                 : "To replace the data with a new copy, ",
-            m->name);
+            quote_shell(m->name).text);
     }
 }
 
@@ -191,14 +192,14 @@ alert_of_damage(const struct finder *f, const struct picture_member *m)
         named_snprintf(repair,
                        sizeof repair,
                        "To move the primary to a member with intact data, run: hactl switchover %s",
-                       to->name[0] != 0 ? to->name : to->address);
+                       quote_shell(to->name[0] != 0 ? to->name : to->address).text);
     } else if (head == m && to != NULL) {
         named_snprintf(
             repair,
             sizeof repair,
             "To repair this, first run `hactl switchover %s`, and then run: hactl reinit %s",
-            to->name[0] != 0 ? to->name : to->address,
-            m->name);
+            quote_shell(to->name[0] != 0 ? to->name : to->address).text,
+            quote_shell(m->name).text);
     } else if (head != NULL && !damage_spares_a_member(p->core)) {
         (void)snprintf(
             repair,

@@ -11,6 +11,7 @@
 #include "agent/core/view/damage.h"
 #include "agent/core/view/tags.h"
 #include "base/command_name.h"
+#include "base/quote.h"
 #include "base/require.h"
 #include "store/state/sync.h"
 
@@ -305,10 +306,12 @@ say_sick_primary(const struct cluster *cl, struct readiness *out)
     }
     say(out, "the primary is unhealthy (%s)", health_words(h->status->health));
     if (h->status->health == HEALTH_HUNG) {
-        say(out, "; to restart it, run: hactl restart %s", name_of(h));
+        say(out, "; to restart it, run: hactl restart %s", quote_shell(name_of(h)).text);
     }
     if (to != NULL && to->is_listed && !cl->core->state.is_paused) {
-        say(out, "; to move the primary to another member, run: hactl switchover %s", name_of(to));
+        say(out,
+            "; to move the primary to another member, run: hactl switchover %s",
+            quote_shell(name_of(to)).text);
     }
     return true;
 }

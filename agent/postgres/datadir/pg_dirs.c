@@ -14,6 +14,7 @@
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/process/pg_child.h"
 #include "base/path.h"
+#include "base/quote.h"
 
 static bool
 is_in_group(const struct postgres *pg, gid_t group)
@@ -137,7 +138,7 @@ pg_dirs_check_above(const struct postgres *pg, struct err *err)
                            HA_EREFUSED,
                            "PostgreSQL's user cannot reach PGDATA because of a parent directory's "
                            "permissions. Run: chmod a+x %s",
-                           path);
+                           quote_shell(path).text);
         }
         *slash = '/';
     }

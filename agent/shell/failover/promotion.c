@@ -6,6 +6,7 @@
 #include "agent/shell/journal.h"
 #include "agent/shell/settings/tuning.h"
 #include "base/command_name.h"
+#include "base/quote.h"
 #include "base/system/clock.h"
 
 /* After a veto the member stands aside, and twice as long after each further one, because each
@@ -92,7 +93,7 @@ step_back(struct agent *agent, const char *fault)
                    fault,
                    name,
                    aside_ms / 1000,
-                   name);
+                   quote_shell(name).text);
     announce_veto(agent);
     stand_aside(agent, true);
     finish(agent, HA_EREFUSED, "the pre_promote hook refused the promotion");

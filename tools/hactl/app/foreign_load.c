@@ -1,5 +1,6 @@
 #include "tools/hactl/app/foreign_load.h"
 
+#include "base/quote.h"
 #include "tools/hactl/app/access.h"
 #include "tools/hactl/app/extension.h"
 #include "tools/hactl/app/extension_rights.h"
@@ -216,7 +217,7 @@ read_dump(struct load *l)
                           ? "the dump contains no tables or other objects. Check that you dumped "
                             "the right database"
                           : "this file is not a PostgreSQL dump, and contains no SQL statement",
-                      s->app->name);
+                      quote_shell(s->app->name).text);
     }
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/memory.h"
+#include "base/quote.h"
 
 /* clang-format off */
 /* The options of CREATE DATABASE, and the columns of pg_database that they set. */
@@ -96,7 +97,7 @@ properties_take_locale(struct properties *p, struct runner *r)
                        of_dump,
                        of_live,
                        is_chosen ? "that was chosen for it" : "this server lacks the dump's locale",
-                       s->app->name);
+                       quote_shell(s->app->name).text);
         }
         staging_hand_over(s);
     }

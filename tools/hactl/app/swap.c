@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/memory.h"
+#include "base/quote.h"
 #include "tools/hactl/app/reader.h"
 
 #define N_TRIES 3
@@ -262,7 +263,7 @@ swap_tell(struct app *app, const char *state, char *take_former)
             "\nThe previous database is kept as %s, and uses disk space on every member.\n"
             "To drop it, run `hactl app restore %s --finish`.%s",
             take_former,
-            app->name,
+            quote_shell(app->name).text,
             app->change.context->options.upgrade.is_undo
                 ? ""
                 : "\nTo switch back to it, run that command with --undo instead of --finish.");

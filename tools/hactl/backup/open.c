@@ -3,6 +3,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "base/quote.h"
 #include "tools/hactl/backup/dump.h"
 #include "tools/hactl/common/change.h"
 #include "tools/hactl/common/environment.h"
@@ -160,8 +161,8 @@ open_backups(struct context *c)
                    "When you have finished, run: hactl backups close",
                    text,
                    picture_word(page, "node"),
-                   picture_word(page, "socket_dir"),
-                   picture_word(page, "user"));
+                   quote_shell(picture_word(page, "socket_dir")).text,
+                   quote_shell(picture_word(page, "user")).text);
     json_decref(page);
     return change_report(&ch, status, done);
 }

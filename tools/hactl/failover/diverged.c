@@ -3,6 +3,7 @@
  */
 #include <string.h>
 
+#include "base/quote.h"
 #include "tools/hactl/common/change.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/output/plain.h"
@@ -295,8 +296,8 @@ act(struct change *ch, const json_t *c, const char *action)
             "pg_dump accepts the same options. When you have finished, run: hactl diverged close "
             "%s",
             node,
-            picture_word(reply, "socket_dir"),
-            picture_word(reply, "user"),
+            quote_shell(picture_word(reply, "socket_dir")).text,
+            quote_shell(picture_word(reply, "user")).text,
             id);
     } else {
         (void)snprintf(done, sizeof done, "%s: %s", node, picture_word(reply, "text"));

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/memory.h"
+#include "base/quote.h"
 #include "tools/hactl/common/editor.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/output/json.h"
@@ -360,7 +361,7 @@ verb_edit_config(struct context *c)
         named_fprintf(c->err,
                       "hactl: to import the compatible settings and list the others, run: hactl "
                       "settings import %s\n",
-                      o->apply_file != NULL ? o->apply_file : o->replace_file);
+                      quote_shell(o->apply_file != NULL ? o->apply_file : o->replace_file).text);
     }
     if (path[0] != 0 && status == EXIT_YES) {
         (void)unlink(path);
@@ -368,7 +369,7 @@ verb_edit_config(struct context *c)
         named_fprintf(c->err,
                       "hactl: your edits were saved. To try again, correct the file and run: hactl "
                       "edit-config --replace %s\n",
-                      path);
+                      quote_shell(path).text);
     }
     json_decref(wanted);
     json_decref(origin);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/fit.h"
+#include "base/quote.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/common/polling.h"
 
@@ -88,7 +89,7 @@ import_stock_sift(const struct change *ch, const struct patroni_file *file, json
                     s->name,
                     present,
                     value,
-                    s->name));
+                    quote_shell(s->name).text));
         }
     }
     polling_end(&polling);

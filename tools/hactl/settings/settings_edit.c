@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/quote.h"
 #include "tools/hactl/common/editor.h"
 #include "tools/hactl/settings/document.h"
 #include "tools/hactl/settings/document_faults.h"
@@ -233,7 +234,7 @@ settings_edit(struct change *ch)
         named_fprintf(err,
                       "hactl: your edits were saved. To try again, correct the file and run: hactl "
                       "settings apply %s\n",
-                      path);
+                      quote_shell(path).text);
     }
     return status;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/names.h"
+#include "base/quote.h"
 #include "store/document/document.h"
 #include "tools/hactl/common/printable.h"
 #include "tools/hactl/settings/document.h"
@@ -144,7 +145,7 @@ take_settings(const struct import *im)
                     name,
                     value,
                     cost,
-                    name));
+                    quote_shell(name).text));
         }
     }
 }
