@@ -33,6 +33,7 @@ enum session_state {
     SESSION_LOGIN,
     SESSION_IDLE, /* between two transactions */
     SESSION_BUSY,
+    SESSION_STREAMING, /* replication, which has no transaction whose end a hold could await */
 };
 
 struct session_slot {

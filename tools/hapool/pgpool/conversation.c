@@ -240,6 +240,7 @@ conversation_take_answer(struct conversation *c, const uint8_t **bytes, size_t *
         match_answer(c, type);
     }
     c->is_answering = type != 'Z';
+    c->is_streaming = type == 'W' || (c->is_streaming && type != 'Z');
     if (type == 'Z') {
         note_ready(c);
     } else {

@@ -40,6 +40,7 @@ struct conversation {
     bool needs_reset;     /* an answer has come since the last successful DISCARD ALL */
     bool has_lost_track;  /* the members below say nothing until the connection is idle */
     bool is_skipping;     /* the server discards requests up to a Sync */
+    bool is_streaming;    /* from CopyBothResponse to ReadyForQuery */
     enum copy_in copy_in; /* COPY FROM STDIN */
     uint8_t current;      /* the type of the request that is being answered; 0 = none */
     unsigned first;

@@ -163,7 +163,9 @@ copy_until_result(struct copy *c, int idle_ms)
         }
         const bool is_request_held = pass_requests(c);
 
-        admission_note(is_between_transactions(c) ? SESSION_IDLE : SESSION_BUSY);
+        admission_note(c->conversation->is_streaming ? SESSION_STREAMING
+                       : is_between_transactions(c)  ? SESSION_IDLE
+                                                     : SESSION_BUSY);
 
         if (c->client->is_deaf || c->server->has_ended || (c->client->has_ended && is_idle(c))) {
             return COPY_ENDED;
