@@ -20,6 +20,7 @@
 #include "postmaster/bgworker.h"
 
 #include "fence/ha_fence/asker.h"
+#include "fence/ha_fence/failover_slots.h"
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/newest.h"
 #include "fence/ha_fence/room.h"
@@ -71,6 +72,7 @@ ha_fence_canary(Datum arg)
     for (;;) {
         if (fence_is_off || fence_look() == LEASE_LIVE) {
             write_and_flush();
+            fence_failover_slots_care();
         }
         look_at_checkpoint(fence_newest_timeline());
         fence_room_survey();

@@ -56,6 +56,13 @@ standbys_are_promised(void)
     return page != NULL && __atomic_load_n(&page->is_synchronous, __ATOMIC_SEQ_CST) != 0;
 }
 
+bool
+fence_commit_is_stored(uint64_t lsn)
+{
+    return __atomic_load_n(&WalSndCtl->lsn[SYNC_REP_WAIT_FLUSH], __ATOMIC_ACQUIRE) >= lsn ||
+           !(standbys_are_defined() || standbys_are_promised());
+}
+
 /*
  * True when this commit should have waited for the standbys and they have not confirmed it:
  * the wait was cancelled. PostgreSQL would acknowledge such a commit with a warning. `is_commit`

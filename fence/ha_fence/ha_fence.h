@@ -116,6 +116,8 @@ void fence_init_output(void);
 
 /* commit.c: before and after the commit record; commands. */
 void fence_init_commit(void);
+/* The synchronous standbys have flushed the WAL up to there, or commits wait for no standby. */
+bool fence_commit_is_stored(uint64_t lsn);
 
 /* owned.c: ALTER SYSTEM for what the agent manages. */
 void fence_init_owned(void);

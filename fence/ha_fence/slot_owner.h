@@ -22,4 +22,15 @@ slot_owner_pid(const ReplicationSlot *slot)
 #endif
 }
 
+/* The caller holds the slot's mutex. */
+static inline void
+slot_owner_clear(ReplicationSlot *slot)
+{
+#if PG_VERSION_NUM >= 190000
+    slot->active_proc = INVALID_PROC_NUMBER;
+#else
+    slot->active_pid = 0;
+#endif
+}
+
 #endif

@@ -68,7 +68,9 @@ IN_CI = {
         "rejoin a_damaged_standby_is_named_gets_no_reads_and_does_not_take_over"],
     "diverged commits": [
         "rejoin lost_commits_are_counted_shown_and_kept_until_they_are_discarded"],
-    "replication slots": ["rejoin slots_outlive_a_switchover"],
+    "replication slots": [
+        "rejoin slots_outlive_a_switchover",
+        "rejoin slots_that_nobody_reads_survive_a_switchover_a_reboot_and_a_failover"],
     "settings": ["settings a_change_reaches_every_server_by_reload",
                  "settings a_span_with_a_mistaken_unit_gets_a_warning_wherever_it_is_typed"],
     "settings that fit together": [
@@ -171,7 +173,12 @@ ON_DEBIAN_13 = {
     "rejoin a_restart_of_the_declared_primary_loses_no_slot_for_failover",
     "rejoin a_subscriber_goes_on_after_switchover_and_failover",
     "rejoin a_slot_that_a_reboot_would_lose_is_a_warning_whose_advice_saves_it",
-    "rejoin a_new_installation_converts_the_slots_of_streaming_clients",
+    "rejoin a_new_installation_converts_every_slot_and_warns_of_missing_copies",
+    "rejoin slots_that_nobody_reads_survive_a_switchover_a_reboot_and_a_failover",
+    "rejoin a_slot_from_before_the_setting_is_copied_where_its_reader_has_stopped",
+    "rejoin a_two_phase_slot_delivers_the_same_on_the_next_primary",
+    "rejoin a_switchover_does_not_wait_for_a_reader_that_confirms_nothing",
+    "rejoin no_reader_gets_a_change_that_a_failover_can_lose",
     "settings common_extensions_work_after_a_failover",
     "debian-13 test_it_has_the_versions_of_the_default_image",
 }

@@ -68,13 +68,10 @@ find_slots_at_risk(const struct finder *f)
             NULL);
         return;
     }
-    finding_advise(
-        finding,
-        "A slot needs PostgreSQL's option `failover = true` (in Debezium, "
-        "`slot.failover=true`). If a program reads its slot only with SQL functions, use "
-        "ALTER_REPLICATION_SLOT, as the manual shows. To convert all other slots without losing "
-        "changes, run this command, and then restart the programs that read them:",
-        "hactl settings set hawser.failover_slots=all");
+    finding_advise(finding,
+                   "A slot needs PostgreSQL's option `failover = true` (in Debezium, "
+                   "`slot.failover=true`). To convert all slots without losing changes, run:",
+                   "hactl settings set hawser.failover_slots=all");
 }
 
 /* One standby with all copies is enough, because a planned stop chooses that standby. */
@@ -108,8 +105,8 @@ find_uncopied_slots(const struct finder *f)
         finding_advise(
             finding,
             named_text("A slot records how far a program, such as Debezium, has read the "
-                       "database's changes. The standbys can copy the slot only after that program "
-                       "has read new changes, so check that it is running. Also check that `hactl "
+                       "database's changes. A rebuilt standby can copy the slot only when that "
+                       "program has caught up, so check that it is running. Also check that `hactl "
                        "settings list hot_standby_feedback` does not show `off`."),
             NULL);
     }

@@ -14,6 +14,7 @@
 #include "base/system/proc.h"
 #include "base/system/small_file.h"
 #include "base/system/span.h"
+#include "fence/reader_stop.h"
 
 #define TITLE "postgres: "   /* of each process that knows what it is for */
 #define SENDER_TITLE_MAX 128 /* cluster_name comes before the kind of process */
@@ -217,12 +218,30 @@ pg_proc_end_strangers(pid_t root, int depth)
 }
 
 static bool
-reload_if_sender(pid_t pid)
+is_sender(pid_t pid)
 {
     char title[SENDER_TITLE_MAX];
 
     (void)small_file_read(title, sizeof title, "/proc/%d/cmdline", (int)pid);
-    return strstr(title, ": walsender ") != NULL && kill(pid, SIGHUP) == 0;
+    return strstr(title, ": walsender ") != NULL;
+}
+
+static bool
+reload_if_sender(pid_t pid)
+{
+    return is_sender(pid) && kill(pid, SIGHUP) == 0;
+}
+
+static bool
+stop_if_sender(pid_t pid)
+{
+    return is_sender(pid) && kill(pid, READER_STOP_SIGNAL) == 0;
+}
+
+void
+pg_proc_stop_readers(pid_t root, int depth)
+{
+    (void)visit_below(root, depth, stop_if_sender);
 }
 
 void

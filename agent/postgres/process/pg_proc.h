@@ -40,6 +40,9 @@ void pg_proc_end_strangers(pid_t root, int depth);
 /* Has the WAL senders among them read the settings again. */
 void pg_proc_reload_senders(pid_t root, int depth);
 
+/* Ends the WAL senders among them that stream from a failover slot. */
+void pg_proc_stop_readers(pid_t root, int depth);
+
 /* False if the guardian has not started a postmaster yet. */
 bool pg_proc_reload_postmaster(pid_t guardian);
 

@@ -1,7 +1,7 @@
 /*
  * Failover slots (PostgreSQL 17 and later): logical slots that a promotion does not lose.
  *
- * A standby's own worker keeps copies of the logical slots that were made with failover = true; it
+ * A standby keeps copies of the failover slots (fence/ha_fence/slot_copies.h). Its worker for them
  * is switched on in the settings where wal_level is logical. What is left for the agent: no
  * subscriber may have what no standby has, for after a failover the server would not know of it. So
  * the primary names its standbys in synchronized_standby_slots, and logical decoding of failover

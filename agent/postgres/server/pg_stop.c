@@ -17,6 +17,7 @@
 #include "agent/postgres/process/pg_child.h"
 #include "agent/postgres/process/pg_proc.h"
 #include "agent/postgres/settings/pg_settings.h"
+#include "agent/postgres/upgrade/pg_upgrade.h"
 
 #define COMMAND_MS 1500
 #define LOOK_MS 5       /* clients wait, and those that try again hold the postmaster up */
@@ -76,6 +77,16 @@ look(struct postgres *pg)
     }
 }
 
+/* The reader of a failover slot continues on the next primary, so the shutdown need not wait for
+ * its confirmation. pg_upgrade, however, accepts only slots whose changes are all confirmed. */
+static void
+stop_readers(struct postgres *pg)
+{
+    if (pg_settings_has_failover_slots(pg) && pg_upgrade_disk(pg).stage != STAGE_PREPARED) {
+        pg_proc_stop_readers(pg_child_pid(pg->postmaster.child), depth_of_backends(pg));
+    }
+}
+
 int
 pg_stop_begin(struct postgres *pg, struct err *err)
 {
@@ -86,6 +97,7 @@ pg_stop_begin(struct postgres *pg, struct err *err)
         pg_parts_stop(pg);
         pg_report_run(pg, PG_RUN_STOPPING);
         pg_child_signal(pg->postmaster.child, SIGINT);
+        stop_readers(pg);
         pg->stop->senders_ms = uv_now(pg->config.loop) + SENDERS_MS;
         pg_op_step_after(pg, LOOK_MS, look);
     }

@@ -181,7 +181,7 @@ def slow_statements_and_an_overdue_vacuum_are_found(run):
 
 @scenario
 def a_slot_at_risk_and_a_server_without_free_connections_are_named(run):
-    stage = Stage(run, "wal_level=logical")
+    stage = Stage(run, "wal_level=logical|hawser.failover_slots=requested")
     lab, app = stage.lab, stage.app
     primary = lab.primary()
     primary.sql("SELECT pg_create_logical_replication_slot('search_index', 'pgoutput')",

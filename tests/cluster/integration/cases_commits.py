@@ -143,7 +143,8 @@ def a_successor_whose_damage_shows_only_in_its_promotion_acknowledges_nothing(ru
 @only_full
 def a_plan_names_the_logical_slots_that_are_lost(run):
     """And the status does not say that nothing is lost."""
-    lab = run.cluster(env={"HA_SYNC": "quorum", "POSTGRESQL_CONF": "wal_level=logical"})
+    lab = run.cluster(env={"HA_SYNC": "quorum", "POSTGRESQL_CONF": "wal_level=logical",
+                           "HA_FAILOVER_SLOTS": "requested"})
     n1, n2, _ = lab.nodes
     wait_settled(lab)
     n1.sql("SELECT pg_create_logical_replication_slot('orders', 'pgoutput')")

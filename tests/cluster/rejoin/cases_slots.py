@@ -8,6 +8,9 @@ from rejoinlab import Since, cluster, wait_ready
 from clusters import labs
 from harness import Skip, check, only_full, scenario, wait_for
 
+# Only the slots that were created with the option `failover` follow the primary.
+REQUESTED = {"POSTGRESQL_CONF": "wal_level=logical", "HA_FAILOVER_SLOTS": "requested"}
+
 
 def slots(node):
     """What the server says; one that says nothing is asked again."""
@@ -48,7 +51,7 @@ def a_slot_that_a_copy_takes_from_a_standby_is_reported_also_after_a_restart(run
 def a_slot_for_failover_is_at_risk_until_the_standby_can_use_its_copy(run):
     if labs.PG_MAJOR < 17:
         raise Skip("PostgreSQL copies logical slots to standbys from 17 on")
-    lab = cluster(run, env={"POSTGRESQL_CONF": "wal_level=logical"})
+    lab = cluster(run, env=REQUESTED)
     n1, n2, n3 = lab.nodes
 
     def wait_risk(node, text):
@@ -77,7 +80,7 @@ def a_slot_for_failover_is_at_risk_until_the_standby_can_use_its_copy(run):
 def slots_outlive_a_switchover(run):
     """People's physical slots are on every member; lost logical ones are named; who is away for
     longer than HA_SLOT_TTL has none."""
-    lab = cluster(run, env={"HA_SLOT_TTL": "20", "POSTGRESQL_CONF": "wal_level=logical"})
+    lab = cluster(run, env={**REQUESTED, "HA_SLOT_TTL": "20"})
     n1, n2, n3 = lab.nodes
     of = {n: "hawser_" + n.ip.replace(".", "_") for n in lab.nodes}
     n1.sql("SELECT pg_create_physical_replication_slot('archive', true)")
@@ -126,7 +129,7 @@ def slots_outlive_a_switchover(run):
 @scenario
 def a_logical_slot_outlives_a_crash_but_not_a_switchover_and_back(run):
     """The successor never tells the demoted server its slots, as if the role came back first."""
-    lab = cluster(run, failover="declared", env={"POSTGRESQL_CONF": "wal_level=logical"})
+    lab = cluster(run, failover="declared", env=REQUESTED)
     n1, n2, _ = lab.nodes
     n1.sql("SELECT pg_create_logical_replication_slot('cdc', 'pgoutput')",
            "SELECT pg_create_physical_replication_slot('archive', true)")
@@ -332,16 +335,17 @@ def advance_until(primary, what, condition):
 
 @scenario
 def a_restart_of_the_declared_primary_loses_no_slot_for_failover(run):
-    """The first standby by rank has no copy. The consumer rests while the primary comes back."""
+    """The first standby by rank has no copy, and at first neither has the returning primary."""
     if labs.PG_MAJOR < 17:
         raise Skip("PostgreSQL copies logical slots to standbys from 17 on")
-    lab = cluster(run, failover="declared", env={"POSTGRESQL_CONF": "wal_level=logical"})
+    lab = cluster(run, failover="declared", env=REQUESTED)
     n1, n2, n3 = lab.nodes
     n2.sql("ALTER SYSTEM SET sync_replication_slots = off", "SELECT pg_reload_conf()")
     n1.sql("SELECT pg_create_logical_replication_slot('feed', 'pgoutput', failover => true)")
     advance_until(n1, "the copy", lambda: copied(n3) and
                   "feed" in lab.hactl("plan", n2.name).stdout and
                   "feed" not in lab.hactl("plan", n3.name).stdout)
+    n1.sql("ALTER SYSTEM SET hot_standby_feedback = off")
     n1.stop_agent()
     check(lab.wait_successor(n1) is n3, "the successor is the standby without the slot")
     n3.sql("SELECT txid_current()")
@@ -349,6 +353,7 @@ def a_restart_of_the_declared_primary_loses_no_slot_for_failover(run):
     wait_for("the status to say why the role stays", lambda: any(
         f.get("rule") == 220 and "slot" in f["text"] for f in n3.status()["findings"]), every=0.3,
         saw=lambda: lab.hactl("status").stdout)
+    n1.sql("ALTER SYSTEM RESET hot_standby_feedback", "SELECT pg_reload_conf()")
     advance_until(n3, "the role to return", n1.is_writable)
     n1.sql("SELECT pg_replication_slot_advance('feed', pg_current_wal_lsn())")
     check(n1.metric("hawser_slots_lost") == 0, "a slot is called lost")
@@ -357,7 +362,7 @@ def a_restart_of_the_declared_primary_loses_no_slot_for_failover(run):
 @scenario
 def a_logical_slot_outlives_a_restart_of_the_declared_primary(run):
     """If the primary stays away, an operator need not wait for it."""
-    lab = cluster(run, failover="declared", env={"POSTGRESQL_CONF": "wal_level=logical"})
+    lab = cluster(run, failover="declared", env=REQUESTED)
     n1, n2, _ = lab.nodes
     n1.sql("CREATE TABLE t (i int)",
            "SELECT pg_create_logical_replication_slot('cdc', 'test_decoding')",
@@ -380,7 +385,7 @@ def a_logical_slot_outlives_a_restart_of_the_declared_primary(run):
 
 @scenario
 def each_command_that_hands_over_names_what_was_made_a_moment_ago(run):
-    lab = cluster(run, failover="declared", env={"POSTGRESQL_CONF": "wal_level=logical"})
+    lab = cluster(run, failover="declared", env=REQUESTED)
     n1, n2, _ = lab.nodes
 
     def check_says(text, *words):

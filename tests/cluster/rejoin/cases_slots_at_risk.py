@@ -1,6 +1,6 @@
 """Logical slots that were created without the option `failover`."""
-from advice import findings, follow, wait_finding, wait_over
-from cases_slots import Subscriber, check_fed, copied
+from advice import findings, follow, wait_finding
+from cases_slots import REQUESTED, Subscriber, check_fed, copied
 from clusters import labs
 from harness import Skip, check, scenario, wait_for
 from rejoinlab import cluster
@@ -24,19 +24,14 @@ def replication_command(lab, text):
 @scenario
 def a_slot_that_a_reboot_would_lose_is_a_warning_whose_advice_saves_it(run):
     need_failover_slots()
-    lab = cluster(run, env={**LOGICAL, "HA_FAILOVER_SLOTS": "requested"})
+    lab = cluster(run, env=REQUESTED)
     old = lab.primary()
     writers = run.writers(lab, threads=1)
     old.sql("CREATE PUBLICATION feed FOR TABLE hawser_ledger")
     feed = Subscriber(lab)
-
-    def restart_subscriber(_finding):
-        wait_for("the setting", lambda: old.sql("SHOW hawser.failover_slots") == "all")
-        old.sql("SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots"
-                " WHERE slot_name = 'feed'")
     try:
         feed.subscribe(failover=False)
-        follow(lab, "slot_at_risk", after=restart_subscriber)
+        follow(lab, "slot_at_risk")
         wait_for("a copy", lambda: any(copied(n) for n in lab.nodes if n is not old), 120)
         old.stop_agent(120)
         new = lab.wait_successor(old)
@@ -49,7 +44,7 @@ def a_slot_that_a_reboot_would_lose_is_a_warning_whose_advice_saves_it(run):
 
 
 @scenario
-def a_new_installation_converts_the_slots_of_streaming_clients(run):
+def a_new_installation_converts_every_slot_and_warns_of_missing_copies(run):
     need_failover_slots()
     lab = cluster(run, env={"POSTGRESQL_CONF": "wal_level=logical|hot_standby_feedback=off"})
     primary = lab.primary()
@@ -57,28 +52,14 @@ def a_new_installation_converts_the_slots_of_streaming_clients(run):
     replication_command(lab, "CREATE_REPLICATION_SLOT brief TEMPORARY LOGICAL pgoutput")
     replication_command(lab, "CREATE_REPLICATION_SLOT feed LOGICAL pgoutput")
     replication_command(lab, "CREATE_REPLICATION_SLOT prepared LOGICAL pgoutput (TWO_PHASE)")
-    wanted = f"feed=true polled=false prepared={str(labs.PG_MAJOR >= 18).lower()}"
-    check(primary.sql(FLAGS) == wanted, primary.sql(FLAGS))
-    primary.sql("SELECT pg_drop_replication_slot('prepared')")
-    wait_finding(lab, "slot_at_risk")
-    replication_command(lab, "ALTER_REPLICATION_SLOT polled (FAILOVER true)")
-    wait_over(lab, "slot_at_risk")
-
-    def turn_feedback_on(_finding):
-        lab.hactl("settings", "set", "hot_standby_feedback=on", check=True)
-
-        def advance():
-            primary.sql("SELECT pg_log_standby_snapshot()",
-                        "SELECT pg_replication_slot_advance(name, pg_current_wal_lsn())"
-                        " FROM unnest('{feed, polled}'::name[]) name")
-            return not findings(primary, "slot_not_copied")
-        wait_for("the copies", advance, 120, every=1)
-    follow(lab, "slot_not_copied", after=turn_feedback_on)
+    check(primary.sql(FLAGS) == "feed=true polled=true prepared=true", primary.sql(FLAGS))
+    follow(lab, "slot_not_copied", after=lambda _finding: lab.hactl(
+        "settings", "set", "hot_standby_feedback=on", check=True))
 
 
 @scenario
 def a_slot_is_not_at_risk_where_a_reboot_keeps_the_primary(run):
-    lab = cluster(run, failover="declared", env=LOGICAL)
+    lab = cluster(run, failover="declared", env=REQUESTED)
     primary = lab.primary()
     primary.sql("SELECT pg_create_logical_replication_slot('feed', 'pgoutput')")
     standby = next(n for n in lab.nodes if n is not primary)
