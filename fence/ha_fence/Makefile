@@ -4,6 +4,7 @@ MODULE_big = ha_fence
 OBJS = ha_fence.o gate.o commit.o canary.o changes.o logins.o outdated.o output.o owned.o process.o pulse.o \
 	databases.o quota.o resting.o members.o failover_slots.o read_only.o pressure.o statistics.o \
 	slot_copies.o slot_record.o \
+	catalog_locks.o lookup_grant.o \
 	asker.o fresh.o input.o messages.o newest.o obstacles.o pooled.o replay.o replicator.o \
 	standbys.o subscriptions.o settings.o worker.o idle_slots.o notes.o admission.o refusals.o \
 	leftovers.o ticks.o vanished.o tcp_silence.o \

@@ -13,8 +13,10 @@
 #include "miscadmin.h"
 #include "tcop/utility.h"
 
+#include "fence/ha_fence/catalog_locks.h"
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/leftovers.h"
+#include "fence/ha_fence/lookup_grant.h"
 #include "fence/ha_fence/outdated.h"
 #include "fence/ha_fence/pooled.h"
 #include "fence/ha_fence/tablespaces.h"
@@ -120,8 +122,10 @@ changes_process_utility(PlannedStmt *stmt,
 {
     const ProcessUtility_hook_type next =
         prev_process_utility != NULL ? prev_process_utility : standard_ProcessUtility;
+    bool is_locked = false;
 
     if (!IsA(stmt->utilityStmt, TransactionStmt)) {
+        is_locked = fence_catalog_lock(stmt->utilityStmt);
         note(stmt->utilityStmt, text);
         fence_leftovers_note(stmt->utilityStmt);
         fence_outdate_sessions(stmt->utilityStmt);
@@ -134,6 +138,10 @@ changes_process_utility(PlannedStmt *stmt,
 #else
     next(stmt, text, context, params, env, dest, completion);
 #endif
+    if (is_locked) { /* other statements, such as ROLLBACK, may have freed `stmt` */
+        fence_keep_lookup_grant(stmt->utilityStmt);
+        fence_catalog_unlock(stmt->utilityStmt);
+    }
 }
 
 void

@@ -9,6 +9,7 @@ module_sources = files('canary.c', 'changes.c', 'commit.c', 'gate.c', 'ha_fence.
   'described.c', 'hints.c', 'senders.c', 'imports.c', 'room.c', 'room_files.c',
   'pressure.c', 'statistics.c',
   'slot_copies.c', 'slot_record.c',
+  'catalog_locks.c', 'lookup_grant.c',
   'room_statements.c', 'room_wal.c', 'sessions.c', 'tablespaces.c', '../room_rule.c')
 ha_fence_modules = {}
 

@@ -6,7 +6,7 @@
  * Anybody can send one like it, and risks only their own session.
  *
  * FORCE also refuses an owner the sessions that no application has opened: the agent's visits,
- * a gateway's health check, and autovacuum.
+ * a gateway's health check, and autovacuum. A visit can also last longer than PostgreSQL waits.
  */
 #include "fence/ha_fence/pooled.h"
 
@@ -14,7 +14,9 @@
 
 #include <signal.h>
 
+#include "access/htup_details.h"
 #include "access/xlog.h"
+#include "catalog/pg_authid.h"
 #include "catalog/pg_database.h"
 #include "commands/dbcommands.h"
 #include "commands/defrem.h"
@@ -23,12 +25,14 @@
 #include "storage/lmgr.h"
 #include "storage/procarray.h"
 #include "utils/acl.h"
+#include "utils/syscache.h"
 
 #include "fence/ha_fence/admission.h"
 #include "fence/pooled_mark.h"
 
 #define LOOK_US 10000
-#define LOOKS 500 /* as long as PostgreSQL itself waits for sessions to end */
+#define VISIT_LOOKS 150 /* most visits of the agent are over by then; it repeats the others */
+#define LOOKS 500       /* as long as PostgreSQL itself waits for sessions to end */
 
 static DefElem *
 find_option(const List *options, const char *name)
@@ -60,7 +64,7 @@ needed_database(const Node *node)
         return find_option(altering->options, "tablespace") != NULL ? altering->dbname : NULL;
     case T_CreatedbStmt:
         source = find_option(((const CreatedbStmt *)node)->options, "template");
-        return source != NULL ? defGetString(source) : NULL;
+        return source != NULL ? defGetString(source) : "template1";
     default:
         return NULL;
     }
@@ -74,6 +78,17 @@ is_owner(Oid database)
 #else
     return pg_database_ownercheck(database, GetUserId());
 #endif
+}
+
+/* Any role with CREATEDB may copy a template. */
+static bool
+may_copy(Oid database)
+{
+    HeapTuple role = SearchSysCacheCopy1(AUTHOID, ObjectIdGetDatum(GetUserId()));
+    HeapTuple source = SearchSysCacheCopy1(DATABASEOID, ObjectIdGetDatum(database));
+
+    return HeapTupleIsValid(role) && ((Form_pg_authid)GETSTRUCT(role))->rolcreatedb &&
+           HeapTupleIsValid(source) && ((Form_pg_database)GETSTRUCT(source))->datistemplate;
 }
 
 /* From 1. */
@@ -97,11 +112,12 @@ may_be_ended(const PgBackendStatus *b, bool is_drop)
            (is_drop && fence_is_gateway_role(GetUserNameFromId(b->st_userid, true)));
 }
 
-/* The agent leaves by itself; an owner must not be able to interrupt it. */
+/* The session that rebuilds the statistics has a longer name. */
 static bool
 is_agent(const PgBackendStatus *b)
 {
-    return b->st_clientaddr.addr.ss_family == AF_UNIX && strcmp(b->st_appname, "hawser") == 0;
+    return b->st_clientaddr.addr.ss_family == AF_UNIX &&
+           strncmp(b->st_appname, "hawser", strlen("hawser")) == 0;
 }
 
 /* The ids of the processes that are about to end. */
@@ -117,8 +133,7 @@ signal_pooled(Oid database, bool is_drop)
         if (b->st_databaseid != database || b->st_procpid == MyProcPid) {
             continue;
         }
-        if ((is_drop && is_agent(b)) ||
-            (may_be_ended(b, is_drop) && kill(b->st_procpid, SIGTERM) == 0)) {
+        if (is_agent(b) || (may_be_ended(b, is_drop) && kill(b->st_procpid, SIGTERM) == 0)) {
             pids = lappend_int(pids, b->st_procpid);
         }
     }
@@ -132,19 +147,23 @@ fence_end_pooled(const Node *statement)
     const char *name = needed_database(statement);
     const Oid database = name != NULL ? get_database_oid(name, true) : InvalidOid;
     const bool is_drop = IsA(statement, DropdbStmt) && database != MyDatabaseId;
+    const bool is_copy = IsA(statement, CreatedbStmt);
     List *pids;
     int looks = 0;
 
-    if (!OidIsValid(database) || RecoveryInProgress() || !is_owner(database)) {
+    if (!OidIsValid(database) || RecoveryInProgress() ||
+        !(is_owner(database) || (is_copy && may_copy(database)))) {
         return;
     }
-    if (is_drop) { /* the statement's own lock, which keeps new sessions out */
-        LockSharedObject(DatabaseRelationId, database, 0, AccessExclusiveLock);
-    }
+    /* This is the statement's own lock, which keeps new sessions out. */
+    LockSharedObject(DatabaseRelationId, database, 0, is_copy ? ShareLock : AccessExclusiveLock);
     pids = signal_pooled(database, is_drop);
     /* FORCE would refuse a process that is still ending. */
     for (int i = 0; i < list_length(pids); i++) {
         while (BackendPidGetProc(list_nth_int(pids, i)) != NULL && looks++ < LOOKS) {
+            if (looks > VISIT_LOOKS) {
+                (void)kill(list_nth_int(pids, i), SIGTERM);
+            }
             CHECK_FOR_INTERRUPTS();
             pg_usleep(LOOK_US);
         }

@@ -71,6 +71,8 @@ IN_CI = {
     "replication slots": [
         "rejoin slots_outlive_a_switchover",
         "rejoin slots_that_nobody_reads_survive_a_switchover_a_reboot_and_a_failover"],
+    "the agent's catalog writes": [
+        "settings a_script_can_change_the_roles_and_databases_that_the_agent_corrects"],
     "settings": ["settings a_change_reaches_every_server_by_reload",
                  "settings a_span_with_a_mistaken_unit_gets_a_warning_wherever_it_is_typed"],
     "settings that fit together": [

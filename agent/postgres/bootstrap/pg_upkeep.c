@@ -76,7 +76,7 @@ ask_grants(struct postgres *pg)
     struct pg_text sql = {0};
 
     pg_text_add(&sql,
-                "SET LOCAL synchronous_commit = 'local';" SQL_TRIGGERS_OFF
+                "SET LOCAL synchronous_commit = 'local';" SQL_SHORT_LOCK_WAITS SQL_TRIGGERS_OFF
                 "GRANT EXECUTE ON FUNCTION %s TO ",
                 FUNCTIONS);
     pg_text_add_name(&sql, pg->config.replication_user);

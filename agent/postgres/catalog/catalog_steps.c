@@ -12,7 +12,7 @@
  * log or a statistics view, even when it fails.
  */
 static const char SESSION[] =
-    "SET synchronous_commit = local; SET lock_timeout = '2s'; SET statement_timeout = '590s';"
+    "SET synchronous_commit = local; SET statement_timeout = '590s';" SQL_SHORT_LOCK_WAITS
     "SET log_min_error_statement = panic; SET log_transaction_sample_rate = 0;"
     "SET debug_print_parse = off; SET debug_print_rewritten = off; SET debug_print_plan = off;"
     "SET track_activities = off;";

@@ -15,7 +15,7 @@
 #define IS_HAWSERS "rolname" SQL_MATCHES "'^(" PG_SPARE_ROLE "$|" POOLER_GROUP ")'"
 
 /* Neither a standby nor somebody's open transaction is waited for. */
-static const char NO_WAITING[] = "SET synchronous_commit = local; SET lock_timeout = '1s';";
+static const char NO_WAITING[] = "SET synchronous_commit = local;" SQL_SHORT_LOCK_WAITS;
 
 /*
  * Follows `wanted`, the names of the group and of the logins. A pooler cannot pin settings when it

@@ -128,8 +128,9 @@ change(struct postgres *pg, bool is_there)
     struct pg_text sql = {0};
 
     /* No standby is waited for: with the role as it was it could not even log in. */
-    pg_text_add(
-        &sql, "SET LOCAL synchronous_commit = local; %s ROLE ", is_there ? "ALTER" : "CREATE");
+    pg_text_add(&sql,
+                SQL_SHORT_LOCK_WAITS "SET LOCAL synchronous_commit = local; %s ROLE ",
+                is_there ? "ALTER" : "CREATE");
     pg_text_add_name(&sql, name_of(pg));
     pg_text_add(&sql, "%s", ATTRIBUTES[pg->roles->role]);
     if (pg->roles->role == ROLE_REPLICATION) {

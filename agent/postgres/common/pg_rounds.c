@@ -26,8 +26,8 @@ pg_rounds_on_look(struct pg_rounds *r, const struct postgres *pg)
     }
 }
 
-/* A script that sets a database up is left to finish: of two GRANTs at the same moment, one fails
- * with "tuple concurrently updated". */
+/* A script is left to finish. One that drops a role or a database and creates it again, such as a
+ * restore with --clean, would fail if the agent created it in between. */
 static bool
 has_settled_change(const struct pg_rounds *r, uint64_t now_ms)
 {

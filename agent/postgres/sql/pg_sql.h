@@ -21,6 +21,10 @@
  * go on showing its restart_lsn and its xmin. */
 #define SQL_SLOT_IS_VALID "coalesce(wal_status" SQL_NE "'lost', true)"
 
+/* For each statement that writes a catalog. It is less than PostgreSQL's deadlock_timeout, so in a
+ * deadlock the agent's statement fails before a user's does. */
+#define SQL_SHORT_LOCK_WAITS "SET lock_timeout = '500ms';"
+
 /*
  * Around the statements that would fire event triggers, in one transaction, so that no other
  * session sees a trigger disabled. Before PostgreSQL 17 no setting stops those that are enabled

@@ -10,7 +10,6 @@
 #include "tools/hactl/gateway/query.h"
 #include "trust/requests/http_auth.h"
 #include "trust/secrets/loader_login.h"
-#include "trust/secrets/pooler_login.h"
 
 /* clang-format off */
 #define NAME_OF_STAGING \
@@ -49,12 +48,8 @@ static const char MARK_SQL[] =
     " (SELECT format('ALTER DATABASE %I SET timescaledb.restoring = on', $1)"
     "  FROM pg_available_extensions WHERE name = 'timescaledb')";
 
-/* The agent would grant the gateways' right during the load, and a concurrent change of the
- * database would fail with "tuple concurrently updated". */
 static const char ROLE_SQL[] =
     "SELECT (SELECT 'CREATE ROLE " LOADER_GROUP "' WHERE to_regrole('" LOADER_GROUP "') IS NULL),"
-    " (SELECT format('GRANT CONNECT ON DATABASE %I TO " POOLER_GROUP "', $1::text)"
-    "  WHERE to_regrole('" POOLER_GROUP "') IS NOT NULL),"
     " format('CREATE ROLE %1$I IN ROLE " LOADER_GROUP ";"
     "  REVOKE ALL ON DATABASE %1$I FROM PUBLIC; GRANT ALL ON DATABASE %1$I TO %1$I;"
     "  GRANT CREATE ON DATABASE %1$I TO %2$I; ALTER DATABASE %1$I ALLOW_CONNECTIONS true',"
