@@ -81,7 +81,7 @@ finish(const struct finder *f, struct draft *w, const char *item)
 
     /* The database's owner also chooses the role and the time limits of each session there. */
     if (w->command[0] != 0) {
-        (void)snprintf(w->command, sizeof w->command, UNNAMED(" --pinned"));
+        say(w->command, " --pinned");
         say(w->to_do, " `%s`", w->command);
     }
     finding_advise(finding, w->to_do, w->command);
