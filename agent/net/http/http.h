@@ -69,7 +69,7 @@ struct http_answer {
     int status;
     const char *content_type; /* NULL without a body */
     const void *body;
-    size_t body_len;     /* <= HTTP_ANSWER_MAX */
+    size_t body_len;     /* above HTTP_ANSWER_MAX, the client gets an error 500 instead */
     const char *headers; /* more header lines, each with its CRLF; or NULL */
 };
 

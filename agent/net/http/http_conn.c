@@ -8,6 +8,7 @@
 #include "agent/net/http/http_head.h"
 #include "agent/net/http/http_tls.h"
 #include "base/memory.h"
+#include "base/reason.h"
 
 #define TURN_MS 5
 #define LINGER_MS 1000    /* for a client to read the answer while it still sends */
@@ -244,17 +245,16 @@ http_conn_send(struct http_exchange *exchange, const void *data, size_t len)
     }
 }
 
-void
-http_conn_answer(struct http_exchange *exchange, const struct http_answer *answer)
+static void
+send_answer(struct http_exchange *exchange, const struct http_answer *answer)
 {
     const enum http_method method = exchange->parser.request.method;
     const bool is_bare = method == HTTP_METHOD_HEAD || method == HTTP_METHOD_OPTIONS;
     const bool is_keep_alive = exchange->is_keep_alive;
     const size_t head_len = http_format_head(answer, method, is_keep_alive, NULL, 0);
     const size_t body_len = is_bare ? 0 : answer->body_len;
-
-    REQUIRE(answer->body_len <= HTTP_ANSWER_MAX, "an answer is bounded");
     char *bytes = malloc(head_len + 1 + body_len);
+
     if (bytes == NULL) {
         http_conn_close(exchange);
         return;
@@ -267,6 +267,32 @@ http_conn_answer(struct http_exchange *exchange, const struct http_answer *answe
     exchange->is_served = true;
     http_conn_send(exchange, bytes, head_len + body_len);
     free(bytes);
+}
+
+/* The error has the form of all refusals of the API, so that clients show its text. */
+void
+http_conn_answer(struct http_exchange *exchange, const struct http_answer *answer)
+{
+    char text[256];
+
+    if (answer->body_len <= HTTP_ANSWER_MAX) {
+        send_answer(exchange, answer);
+        return;
+    }
+    const int n = snprintf(text,
+                           sizeof text,
+                           "{\"code\":%d,\"reason\":\"%s\",\"text\":\"the response was not sent, "
+                           "because it has %zu bytes and the limit is %d\"}",
+                           HA_ETOOBIG,
+                           reason_code(REASON_RESPONSE_TOO_LARGE),
+                           answer->body_len,
+                           HTTP_ANSWER_MAX);
+
+    send_answer(exchange,
+                &(struct http_answer){.status = 500,
+                                      .content_type = "application/json",
+                                      .body = text,
+                                      .body_len = (size_t)n});
 }
 
 void

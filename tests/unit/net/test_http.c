@@ -73,6 +73,9 @@ on_request(void *data, const struct http_request *request, struct http_exchange 
     if (strcmp(request->path, "/big") == 0) {
         answer.body = big;
         answer.body_len = BIG_LEN;
+    } else if (strcmp(request->path, "/too-big") == 0) {
+        answer.body = big;
+        answer.body_len = BIG_LEN + 1;
     } else if (strcmp(request->path, "/replica") == 0) {
         answer.status = 503;
         answer.headers = "X-Why: not a replica\r\n";
@@ -473,6 +476,30 @@ a_big_answer_arrives_whole(void **state)
 }
 
 static void
+an_answer_above_the_limit_is_an_error_of_that_request(void **state)
+{
+    const struct http_answer late = {.status = 200, .body = big, .body_len = BIG_LEN + 1};
+    const uint64_t ticket_before = ticket.number;
+    struct client c;
+
+    (void)state;
+    ask(&c, "GET /too-big HTTP/1.1\r\nHost: x\r\n\r\n");
+    assert_true(begins_with(&c, "HTTP/1.1 500 "));
+    assert_non_null(strstr(c.text, "\"reason\":\"response_too_large\""));
+
+    client_open(&c);
+    client_send(&c, "POST /later HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n");
+    RUN_UNTIL(ticket.number != ticket_before);
+    assert_true(http_finish(server, ticket, &late));
+    RUN_UNTIL(client_poll(&c));
+    assert_true(begins_with(&c, "HTTP/1.1 500 "));
+    client_close(&c);
+
+    ask(&c, "GET /still HTTP/1.1\r\nHost: x\r\n\r\n");
+    assert_true(begins_with(&c, "HTTP/1.1 200 "));
+}
+
+static void
 a_port_in_use_is_told(void **state)
 {
     const struct http_config config = {
@@ -572,7 +599,7 @@ set_up(void **state)
                                  .on_request = on_request};
 
     (void)state;
-    big = calloc(1, BIG_LEN);
+    big = calloc(1, BIG_LEN + 1);
     if (big == NULL || uv_loop_init(&loop) != 0 || http_open_anywhere(&config, &server) != HA_OK) {
         return -1;
     }
@@ -610,6 +637,7 @@ main(void)
         cmocka_unit_test(slow_clients_are_sent_away_in_time),
         cmocka_unit_test(a_crowd_of_idle_clients_keeps_nobody_out),
         cmocka_unit_test(a_big_answer_arrives_whole),
+        cmocka_unit_test(an_answer_above_the_limit_is_an_error_of_that_request),
         cmocka_unit_test(a_port_in_use_is_told),
         cmocka_unit_test(streams_are_bounded_and_their_end_is_told),
         cmocka_unit_test(closing_drops_everybody),
