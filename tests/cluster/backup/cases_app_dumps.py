@@ -1,5 +1,6 @@
 """hactl app load and restore: owners, failed statements, and files as people have them."""
 import concurrent.futures
+import json
 import pathlib
 import re
 
@@ -249,3 +250,21 @@ def a_login_during_a_swap_waits_for_the_new_database(run):
         wait_for("a waiting login", lambda: node.sql("SELECT pid FROM pg_locks WHERE NOT granted"))
         swap.ask("COMMIT; SELECT 1", 30)
         check(login.result() == "0", login.result())
+
+
+@scenario
+def hawsers_own_statements_stay_out_of_the_query_statistics(run):
+    node, = with_app(run)
+    dump, = dump_of(node, "shop", "SET ROLE shop; CREATE TABLE orders AS SELECT 1 AS id", "-Fp")
+
+    def recorded():
+        server, = json.loads(node.lab.hactl("activity", "--json", check=True).stdout)["servers"]
+        return [(s["database"], s["query"]) for s in server["statements"]]
+    node.sql("CREATE EXTENSION pg_stat_statements", "SET pg_stat_statements.track = none",
+             "SELECT pg_stat_statements_reset()")
+    load(node, dump.replace(b"CREATE TABLE", b"SELECT 1 AS of_the_dump;\nCREATE TABLE"),
+         "now contains")
+    typed(node, "hactl app url shop --read-only; hactl app dump shop >copy; "
+                "hactl doctor || true")
+    as_shop(node, "SELECT id FROM orders")
+    check(recorded() == [("shop", "SELECT id FROM orders")], f"{recorded()}")

@@ -73,6 +73,20 @@ export_login(const struct app *app, const char *user, const char *database)
     (void)fflush(NULL);
 }
 
+/* For a superuser's program, after export_login(). */
+static void
+keep_out_of_statistics(void)
+{
+    char *options = NULL;
+
+    REQUIRE(asprintf(&options,
+                     "%s -c pg_stat_statements.track=none",
+                     environment_or("PGOPTIONS", "")) > 0 &&
+                setenv("PGOPTIONS", options, 1) == 0,
+            "there is memory");
+    free(options);
+}
+
 /* The owner could have set an encoding for clients that lacks some of the characters. */
 pid_t
 client_start_dump(const struct app *app, const char *option, int out)
@@ -87,6 +101,7 @@ client_start_dump(const struct app *app, const char *option, int out)
 
     client_find(app, "pg_dump", program);
     export_login(app, PQuser(app->control.conn), app->name);
+    keep_out_of_statistics();
     const pid_t pid = program_start(&(struct program){.argv = argv,
                                                       .input = PROGRAM_NO_INPUT,
                                                       .out = out,

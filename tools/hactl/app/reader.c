@@ -131,7 +131,7 @@ can_log_in(const struct app *app, const char *role, const char *password)
     struct sql_server server = app->primary;
 
     server.err = &err;
-    struct sql s = sql_open_as(&server, app->name, role, password);
+    struct sql s = sql_log_in(&server, app->name, role, password);
 
     sql_close(&s);
     return err.code == HA_OK;

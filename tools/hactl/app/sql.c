@@ -24,10 +24,10 @@ connect_to(const struct sql_server *server, struct context *login, struct sql *s
 }
 
 struct sql
-sql_open_as(const struct sql_server *server,
-            const char *database,
-            const char *role,
-            const char *password)
+sql_log_in(const struct sql_server *server,
+           const char *database,
+           const char *role,
+           const char *password)
 {
     struct context login = *server->context;
     struct sql s = {.err = server->err};
@@ -38,8 +38,20 @@ sql_open_as(const struct sql_server *server,
     if (sql_is_well(&s) && connect_to(server, &login, &s) == HA_OK) {
         (void)PQsetNoticeProcessor(s.conn, ignore_notice, NULL);
     }
+    return s;
+}
+
+struct sql
+sql_open_as(const struct sql_server *server,
+            const char *database,
+            const char *role,
+            const char *password)
+{
+    const struct sql s = sql_log_in(server, database, role, password);
+
     sql_run(&s,
-            SQL("SET search_path = pg_catalog; SELECT set_config(name, '0', false) FROM "
+            SQL(QUERY_UNTRACKED
+                "SET search_path = pg_catalog; SELECT set_config(name, '0', false) FROM "
                 "pg_settings WHERE name LIKE "
                 "'idle%session_timeout'"));
     return s;

@@ -34,6 +34,11 @@ struct sql sql_open_as(const struct sql_server *server,
                        const char *database,
                        const char *role,
                        const char *password);
+/* Runs no statement, so it only shows whether the role can log in. */
+struct sql sql_log_in(const struct sql_server *server,
+                      const char *database,
+                      const char *role,
+                      const char *password);
 void sql_close(struct sql *s);
 
 bool sql_is_well(const struct sql *s);

@@ -118,7 +118,8 @@ staging_reconnect(struct staging *s)
     sql_close(&s->loader);
     sql_run_each(control,
                  control,
-                 SQL("SELECT format('ALTER ROLE %I LOGIN PASSWORD %L', $1::text, $2::text)",
+                 SQL("SELECT format('ALTER ROLE %I LOGIN PASSWORD %L', $1::text, $2::text),"
+                     " format('ALTER ROLE %I SET pg_stat_statements.track = none', $1)",
                      s->name,
                      verifier));
     free(verifier);

@@ -6,6 +6,11 @@
 
 #include "tools/hactl/common/hactl.h"
 
+/* Keeps the statements that follow out of the query statistics. Only a superuser may do that. */
+#define QUERY_UNTRACKED                                                                            \
+    "SELECT pg_catalog.set_config('pg_stat_statements.track', 'none', false)"                      \
+    " WHERE pg_catalog.current_setting('is_superuser')::pg_catalog.bool;"
+
 struct pg_conn;
 
 /*
