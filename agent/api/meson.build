@@ -1,5 +1,6 @@
 # What the HTTP port answers: the core's picture, rendered.
 api_lib = static_library('api',
+  'activity/activity_filter.c',
   'activity/activity_sessions.c',
   'activity/api_activity.c',
   'activity/contention.c',

@@ -26,6 +26,7 @@
 #include "agent/net/http/http.h"
 #include "agent/net/peer/peer.h"
 #include "agent/pcp/gateway.h"
+#include "agent/postgres/activity/pg_activity.h"
 #include "agent/postgres/postgres.h"
 #include "base/system/offload.h"
 #include "fence/death_file.h"
@@ -157,7 +158,10 @@ struct agent_activity {
     int64_t asked_ms;
     int64_t measured_ms;
     size_t n;
-    struct http_ticket tickets[AGENT_REPLIES_MAX];
+    struct agent_activity_request {
+        struct http_ticket ticket;
+        char application[PG_ACTIVITY_NAME_MAX];
+    } requests[AGENT_REPLIES_MAX]; /* the server is being measured for the first one */
 };
 
 struct agent {

@@ -118,7 +118,7 @@ example in a script, *hactl* does not ask.
 	the standbys: connections and their limits, sessions that wait for locks, the longest
 	running statements, the statements that took most time since PostgreSQL started, and
 	tables whose vacuum is overdue. To see only one application, give the name of its database
-	or role. With `*--verbose*`, nothing is shortened.
+	or role. With `*--verbose*`, the lists and the statements are longer.
 
 	The output of `hactl activity` contains the texts of statements, so the command needs the
 	operator secret. It changes nothing, and works even if all connections are in use. It

@@ -9,7 +9,7 @@ OBJS = ha_fence.o gate.o commit.o canary.o changes.o logins.o outdated.o output.
 	standbys.o subscriptions.o settings.o worker.o idle_slots.o notes.o admission.o refusals.o \
 	leftovers.o ticks.o vanished.o tcp_silence.o \
 	pooling.o kept_settings.o described.o hints.o senders.o imports.o room.o room_files.o \
-	room_statements.o room_wal.o sessions.o tablespaces.o room_rule.o lease_view.o lease_host.o
+	query_texts.o room_statements.o room_wal.o sessions.o tablespaces.o room_rule.o lease_view.o lease_host.o
 EXTENSION = ha_fence
 DATA = ha_fence--1.0.sql
 EXTRA_CLEAN = ha_fence.control

@@ -31,6 +31,7 @@
 
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/newest.h"
+#include "fence/ha_fence/query_texts.h"
 #include "fence/member_token.h"
 
 #define LOOK_MS 50
@@ -383,6 +384,7 @@ fence_asker_run(void)
         } else if (fence_now_ns() - served_ns >= IDLE_MS * NS_PER_MS) {
             disconnect();
         }
+        fence_query_texts_limit();
         /* A question may have used up the latch that was set for a later ticket. */
         fence_process_wait(served != __atomic_load_n(&shared->drawn, __ATOMIC_SEQ_CST) ? 0
                            : fence_asker_is_behind()                                   ? LOOK_MS

@@ -23,6 +23,7 @@
 #include "fence/ha_fence/failover_slots.h"
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/newest.h"
+#include "fence/ha_fence/query_texts.h"
 #include "fence/ha_fence/room.h"
 #include "fence/ha_fence/sessions.h"
 
@@ -77,6 +78,7 @@ ha_fence_canary(Datum arg)
         look_at_checkpoint(fence_newest_timeline());
         fence_room_survey();
         fence_sessions_count();
+        fence_query_texts_limit();
         fence_process_wait(EVERY_MS, -1);
     }
 }

@@ -7,7 +7,7 @@ module_sources = files('canary.c', 'changes.c', 'commit.c', 'gate.c', 'ha_fence.
   'databases.c', 'quota.c', 'resting.c', 'members.c', 'failover_slots.c', 'read_only.c',
   'leftovers.c', 'ticks.c', 'vanished.c',
   'described.c', 'hints.c', 'senders.c', 'imports.c', 'room.c', 'room_files.c',
-  'pressure.c', 'statistics.c',
+  'pressure.c', 'statistics.c', 'query_texts.c',
   'slot_copies.c', 'slot_record.c',
   'catalog_locks.c', 'lookup_grant.c',
   'room_statements.c', 'room_wal.c', 'sessions.c', 'tablespaces.c', '../room_rule.c')

@@ -2,75 +2,106 @@
 
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "access/xact.h"
+#include "catalog/pg_database.h"
 #include "catalog/pg_type.h"
 #include "commands/dbcommands.h"
 #include "executor/executor.h"
+#include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "tcop/tcopprot.h"
+#include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/guc.h"
-#include "utils/lsyscache.h"
+#include "utils/syscache.h"
 #include "utils/tuplestore.h"
 
 #include "base/password_text.h"
+#include "fence/ha_fence/query_texts.h"
 
-#define LIBRARY "pg_stat_statements"
 #define EACH_DATABASE_MAX 10
 #define LINES_MAX 500
 #define TEXT_MAX 1000
+#define CHARACTER_MAX 4 /* bytes, in any encoding of a database */
 
 /* The result of version 1.8 of the function, which PostgreSQL 13 and all later versions keep:
  * Oid, Bigint, Text, Float and Numeric. */
 #define FUNCTION "pg_stat_statements_1_8"
 #define COLUMN_TYPES "OOBTBFFFFFBFFFFFBBBBBBBBBBBFFBBN"
-enum column { ROLE = 0, DATABASE = 1, STATEMENT = 3, CALLS = 10, TOTAL_MS = 11, ROWS = 16 };
+enum column { ROLE = 0, DATABASE = 1, ID = 2, STATEMENT = 3, CALLS = 10, TOTAL_MS = 11, ROWS = 16 };
 
 struct statement {
     Oid role;
     Oid database;
+    int64 id;
     int64 calls;
     int64 rows;
     double total_ms;
-    char *text;
+    char *text; /* its beginning, or NULL */
 };
 
 static emit_log_hook_type prev_emit_log = NULL;
 static char *unused_value = NULL;
+static char *chosen_name = NULL;
+static bool wants_texts = true;
 
 /* ---- ha_fence.top_statements ---- */
 
+/* The executor describes the column list of a function in FROM in the same way. */
 static TupleDesc
 describe_columns(void)
 {
     static const Oid TYPES[] = {
         ['O'] = OIDOID, ['B'] = INT8OID, ['T'] = TEXTOID, ['F'] = FLOAT8OID, ['N'] = NUMERICOID};
-    TupleDesc columns = CreateTemplateTupleDesc(sizeof COLUMN_TYPES - 1);
+    List *names = NIL;
+    List *types = NIL;
+    List *modifiers = NIL;
+    List *collations = NIL;
 
-    for (int i = 0; i < columns->natts; i++) {
-        TupleDescInitEntry(columns, (AttrNumber)(i + 1), NULL, TYPES[(int)COLUMN_TYPES[i]], -1, 0);
+    for (const char *type = COLUMN_TYPES; *type != '\0'; type++) {
+        names = lappend(names, makeString(psprintf("c%d", list_length(names))));
+        types = lappend_oid(types, TYPES[(int)*type]);
+        modifiers = lappend_int(modifiers, -1);
+        collations = lappend_oid(collations, InvalidOid);
     }
-    return columns;
+    return BuildDescFromLists(names, types, modifiers, collations);
 }
 
-/* The function looks up its result type in pg_proc. It is given the entry of a built-in function
- * that returns SETOF record, so that it takes the caller's columns. */
-static Tuplestorestate *
-call_library(TupleDesc columns)
+/*
+ * The function looks up its result type in pg_proc. It is given the entry of a built-in function
+ * that returns SETOF record, so that it takes the caller's columns.
+ *
+ * It would convert each text to this database's encoding, and fail for the first one that cannot be
+ * converted. In a database with the encoding SQL_ASCII, it leaves the texts as they are.
+ */
+static ReturnSetInfo
+call_library(bool with_texts)
 {
+    const int encoding = GetDatabaseEncoding();
     ReturnSetInfo result = {.type = T_ReturnSetInfo,
                             .econtext = CreateStandaloneExprContext(),
-                            .expectedDesc = columns,
+                            .expectedDesc = describe_columns(),
                             .allowedModes = SFRM_Materialize};
     FmgrInfo function = {.fn_oid = F_JSON_TO_RECORDSET, .fn_mcxt = CurrentMemoryContext};
     LOCAL_FCINFO(call, 1);
 
-    function.fn_addr = (PGFunction)load_external_function(LIBRARY, FUNCTION, true, NULL);
+    function.fn_addr =
+        (PGFunction)load_external_function(QUERY_TEXTS_LIBRARY, FUNCTION, true, NULL);
     InitFunctionCallInfoData(*call, &function, 1, InvalidOid, NULL, (Node *)&result);
-    call->args[0] = (NullableDatum){.value = BoolGetDatum(true)};
-    (void)FunctionCallInvoke(call);
-    return result.setResult;
+    call->args[0] = (NullableDatum){.value = BoolGetDatum(with_texts)};
+    SetDatabaseEncoding(PG_SQL_ASCII);
+    PG_TRY();
+    {
+        (void)FunctionCallInvoke(call);
+    }
+    PG_FINALLY();
+    {
+        SetDatabaseEncoding(encoding);
+    }
+    PG_END_TRY();
+    return result;
 }
 
 static int
@@ -82,44 +113,90 @@ by_total_time(const void *a, const void *b)
     return (first < second) - (first > second);
 }
 
-static struct statement *
-read_statements(size_t *n)
+static char *
+copy_beginning(Datum value)
 {
-    TupleDesc columns = describe_columns();
-    Tuplestorestate *rows = call_library(columns);
-    TupleTableSlot *row = MakeSingleTupleTableSlot(columns, &TTSOpsMinimalTuple);
-    struct statement *all = palloc((tuplestore_tuple_count(rows) + 1) * sizeof *all);
+    const text *complete = DatumGetTextPP(value);
 
-    for (*n = 0; tuplestore_gettupleslot(rows, true, false, row);) {
+    return pnstrdup(VARDATA_ANY(complete),
+                    Min(VARSIZE_ANY_EXHDR(complete), TEXT_MAX + CHARACTER_MAX));
+}
+
+static struct statement *
+read_statements(bool with_texts, size_t *n)
+{
+    const Oid chosen_role = get_role_oid(chosen_name, true);
+    const Oid chosen_database = get_database_oid(chosen_name, true);
+    const ReturnSetInfo result = call_library(with_texts);
+    TupleTableSlot *row = MakeSingleTupleTableSlot(result.setDesc, &TTSOpsMinimalTuple);
+    struct statement *all = palloc((tuplestore_tuple_count(result.setResult) + 1) * sizeof *all);
+
+    for (*n = 0; tuplestore_gettupleslot(result.setResult, true, false, row);) {
         slot_getallattrs(row);
         const Datum *values = row->tts_values;
+        struct statement s = {.role = DatumGetObjectId(values[ROLE]),
+                              .database = DatumGetObjectId(values[DATABASE]),
+                              .id = DatumGetInt64(values[ID]),
+                              .calls = DatumGetInt64(values[CALLS]),
+                              .rows = DatumGetInt64(values[ROWS]),
+                              .total_ms = DatumGetFloat8(values[TOTAL_MS])};
 
-        if (!row->tts_isnull[STATEMENT]) {
-            all[(*n)++] = (struct statement){.role = DatumGetObjectId(values[ROLE]),
-                                             .database = DatumGetObjectId(values[DATABASE]),
-                                             .calls = DatumGetInt64(values[CALLS]),
-                                             .rows = DatumGetInt64(values[ROWS]),
-                                             .total_ms = DatumGetFloat8(values[TOTAL_MS]),
-                                             .text = TextDatumGetCString(values[STATEMENT])};
+        if (chosen_name[0] == '\0' || s.role == chosen_role || s.database == chosen_database) {
+            s.text = row->tts_isnull[STATEMENT] ? NULL : copy_beginning(values[STATEMENT]);
+            all[(*n)++] = s;
         }
     }
     ExecDropSingleTupleTableSlot(row);
-    tuplestore_end(rows);
+    tuplestore_end(result.setResult);
     qsort(all, *n, sizeof *all, by_total_time);
     return all;
 }
 
-/* A long text is cut before a character, not inside one. */
 static void
 add_field(StringInfo out, const char *text, char end)
 {
-    for (int i = 0; text != NULL && text[i] != '\0'; i++) {
-        if (i >= TEXT_MAX && (text[i] & 0xc0) != 0x80) {
-            break;
-        }
-        appendStringInfoChar(out, text[i] == '\t' || text[i] == '\n' ? ' ' : text[i]);
+    for (; text != NULL && *text != '\0'; text++) {
+        appendStringInfoChar(out, *text == '\t' || *text == '\n' ? ' ' : *text);
     }
     appendStringInfoChar(out, end);
+}
+
+/* A long text is cut before a character, not inside one. */
+static const char *
+shorten(const char *text, int encoding)
+{
+    const int len = text == NULL ? 0 : (int)strlen(text);
+
+    return len <= TEXT_MAX
+               ? text
+               : psprintf("%s...",
+                          pnstrdup(text, pg_encoding_mbcliplen(encoding, text, len, TEXT_MAX)));
+}
+
+/* Returns false if the statement's database has been dropped. */
+static bool
+add_line(StringInfo out, const struct statement *s)
+{
+    HeapTuple tuple = SearchSysCache1(DATABASEOID, ObjectIdGetDatum(s->database));
+
+    if (!HeapTupleIsValid(tuple)) {
+        return false;
+    }
+    const FormData_pg_database *database = (Form_pg_database)GETSTRUCT(tuple);
+
+    add_field(out, GetDatabaseEncodingName(), '\t');
+    add_field(out, NameStr(database->datname), '\t');
+    add_field(out, GetUserNameFromId(s->role, true), '\t');
+    appendStringInfo(out,
+                     INT64_FORMAT "\t%.0f\t" INT64_FORMAT "\t" INT64_FORMAT "\t",
+                     s->calls,
+                     s->total_ms,
+                     s->rows,
+                     s->id);
+    add_field(out, pg_encoding_to_char(database->encoding), '\t');
+    add_field(out, shorten(s->text, database->encoding), '\n');
+    ReleaseSysCache(tuple);
+    return true;
 }
 
 static const char *
@@ -130,28 +207,25 @@ show_top_statements(void)
     size_t n_listed = 0;
     size_t n = 0;
 
-    if (!IsTransactionState() || !superuser() ||
-        strstr(shared_preload_libraries_string, LIBRARY) == NULL) {
+    if (!IsTransactionState() || !superuser() || !fence_query_texts_are_recorded()) {
         return "";
     }
-    const struct statement *all = read_statements(&n);
+    const bool is_too_large = fence_query_texts_are_too_large();
+    const struct statement *all = read_statements(wants_texts && !is_too_large, &n);
 
     initStringInfo(&out);
+    appendStringInfo(&out,
+                     "%c\t" INT64_FORMAT "\n",
+                     is_too_large ? 't' : 'f',
+                     (int64)fence_query_texts_reset_ago_s());
     for (const struct statement *s = all; s < all + n && n_listed < LINES_MAX; s++) {
         size_t n_same = 0;
 
         for (size_t i = 0; i < n_listed; i++) {
             n_same += listed[i] == s->database;
         }
-        const char *database = n_same < EACH_DATABASE_MAX ? get_database_name(s->database) : NULL;
-
-        if (database != NULL) {
+        if (n_same < EACH_DATABASE_MAX && add_line(&out, s)) {
             listed[n_listed++] = s->database;
-            add_field(&out, database, '\t');
-            add_field(&out, GetUserNameFromId(s->role, true), '\t');
-            appendStringInfo(
-                &out, INT64_FORMAT "\t%.0f\t" INT64_FORMAT "\t", s->calls, s->total_ms, s->rows);
-            add_field(&out, s->text, '\n');
         }
     }
     return out.data;
@@ -213,6 +287,27 @@ fence_init_statistics(void)
                                NULL,
                                NULL,
                                show_top_statements);
+    DefineCustomStringVariable("ha_fence.top_statements_of",
+                               "Limits ha_fence.top_statements to one database or role.",
+                               NULL,
+                               &chosen_name,
+                               "",
+                               PGC_SUSET,
+                               GUC_NO_SHOW_ALL | GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE,
+                               NULL,
+                               NULL,
+                               NULL);
+    DefineCustomBoolVariable("ha_fence.top_statements_texts",
+                             "Includes the texts of the statements in ha_fence.top_statements.",
+                             NULL,
+                             &wants_texts,
+                             true,
+                             PGC_SUSET,
+                             GUC_NO_SHOW_ALL | GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE,
+                             NULL,
+                             NULL,
+                             NULL);
+    fence_init_query_texts();
     prev_emit_log = emit_log_hook;
     emit_log_hook = statistics_emit_log;
 }

@@ -1,35 +1,34 @@
 #include "agent/postgres/activity/pg_activity.h"
 
-#include <ctype.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
+#include "agent/postgres/activity/activity_rows.h"
 #include "agent/postgres/activity/activity_sql.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_parts.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/sql/pg_query.h"
-#include "base/memory.h"
-#include "base/password_text.h"
+#include "agent/postgres/sql/pg_text.h"
 #include "base/text.h"
 #include "trust/secrets/pooler_login.h"
 
 #define ANSWER_MS 5000
-#define DATABASES_MS 4000 /* after so long, no further database is visited */
-#define STATEMENT_MAX 1200
+#define DATABASES_MS 7000 /* after so long, no further database is visited; hactl waits for 15 s */
 
-enum step { SESSIONS, LIMITS, SETTINGS, STATEMENTS, DATABASES, TABLES };
+/* TOTALS reads the statements without their texts, and runs only if STATEMENTS has failed. */
+enum step { SESSIONS, LIMITS, SETTINGS, STATEMENTS, TOTALS, DATABASES, TABLES };
 
 static const struct {
     const char *name;
     const char *keys;
     const char *sql;
 } STEPS[] = {
-    [SESSIONS] = {"sessions", SESSIONS_KEYS, SESSIONS_SQL("query")},
+    [SESSIONS] = {"sessions", SESSIONS_KEYS, SESSIONS_SQL(QUERY_BEGINNING)},
     [LIMITS] = {"limits", LIMITS_KEYS, LIMITS_SQL},
     [SETTINGS] = {"settings", SETTINGS_KEYS, SETTINGS_SQL},
     [STATEMENTS] = {"statements", STATEMENTS_KEYS, STATEMENTS_SQL},
+    [TOTALS] = {"statements", STATEMENTS_KEYS, TOTALS_SQL},
     [DATABASES] = {"databases", DATABASES_KEYS, DATABASES_SQL},
     [TABLES] = {"tables", TABLES_KEYS, TABLES_SQL},
 };
@@ -39,6 +38,7 @@ struct measurement {
     struct pg_session *session;
     json_t *result; /* NULL = it does not run */
     enum pg_activity_scope scope;
+    char name[PG_ACTIVITY_NAME_MAX];
     enum step step;
     bool is_walsender;
     size_t n_visited; /* databases */
@@ -49,106 +49,70 @@ struct measurement {
 
 struct pg_activity {
     struct measurement of[PG_ACTIVITY_SCOPES];
+    struct pg_text postponed; /* OIDs of the databases for which there was no time, with commas */
 };
 
 /* ---- rows ---- */
 
-/* The sessions of other databases can have other encodings. */
-static json_t *
-text_json(const char *text)
-{
-    json_t *value = json_string(text);
-
-    if (value == NULL) {
-        char *copy = MUST(strdup(text));
-
-        text_make_printable(copy);
-        value = json_string(copy);
-        free(copy);
-    }
-    return value;
-}
-
-static json_t *
-statement_json(const char *text)
-{
-    const char *secret = password_text_find(text);
-    char line[STATEMENT_MAX + sizeof PASSWORD_TEXT_HIDDEN];
-    size_t len = 0;
-
-    for (; *text != '\0' && text != secret && len < STATEMENT_MAX; text++) {
-        if (!isspace((unsigned char)*text)) {
-            line[len++] = *text;
-        } else if (len > 0 && line[len - 1] != ' ') {
-            line[len++] = ' ';
-        }
-    }
-    (void)text_copy(line + len, sizeof line - len, secret != NULL ? PASSWORD_TEXT_HIDDEN : "");
-    return text_json(line);
-}
-
-/* Sets the first key of `keys`, and returns the remaining keys. */
 static const char *
-put_field(json_t *row, const char *keys, const char *text)
+text_of(const json_t *row, const char *key)
 {
-    const size_t len = strcspn(keys, " ");
-    const int has_type = !isalpha((unsigned char)keys[0]);
-    char key[32];
-    json_t *value = keys[0] == '?'    ? json_boolean(text[0] == 't')
-                    : text[0] == '\0' ? json_null()
-                    : keys[0] == '#'  ? json_integer(strtoll(text, NULL, 10))
-                    : keys[0] == '$'  ? statement_json(text)
-                                      : text_json(text);
+    const char *text = json_string_value(json_object_get(row, key));
 
-    (void)snprintf(key, sizeof key, "%.*s", (int)len - has_type, keys + has_type);
-    (void)json_object_set_new_nocheck(row, key, value);
-    return keys + len + (keys[len] == ' ');
+    return text != NULL ? text : "";
 }
 
-static void
-add_rows(json_t *rows, const char *all_keys, const struct pg_answer *answer)
+static const json_t *
+visited_database(const struct measurement *m)
 {
-    for (int i = 0; i < answer->n_rows; i++) {
-        json_t *row = json_object();
-        const char *keys = all_keys;
-
-        for (int column = 0; *keys != '\0'; column++) {
-            keys = put_field(row, keys, pg_answer_get(answer, i, column));
-        }
-        (void)json_array_append_new(rows, row);
-    }
+    return json_array_get(json_object_get(m->result, "databases"), m->n_visited - 1);
 }
 
 static bool
 is_hawsers(const struct postgres *pg, const json_t *statement)
 {
-    const char *role = json_string_value(json_object_get(statement, "role"));
-    const char *query = json_string_value(json_object_get(statement, "query"));
+    const char *role = text_of(statement, "role");
+    const char *query = text_of(statement, "query");
 
-    return query == NULL || text_begins(query, KEPT_MARK) || text_begins(query, POOLED_MARK) ||
-           (role != NULL &&
-            (text_begins(role, POOLER_GROUP) || strcmp(role, pg->config.replication_user) == 0));
+    return text_begins(query, KEPT_MARK) || text_begins(query, POOLED_MARK) ||
+           text_begins(role, POOLER_GROUP) || strcmp(role, pg->config.replication_user) == 0;
 }
 
-/* fence/ha_fence/statistics.h describes the lines. */
 static void
-add_statements(const struct postgres *pg, json_t *rows, const char *lines)
+add_statements(struct measurement *m, const char *lines)
 {
-    char *copy = MUST(strdup(lines));
-    char *rest = copy;
+    const char *first_end = strchr(lines, '\n');
+    json_t *rows = json_object_get(m->result, "statements");
+    char first[64];
 
-    for (char *line = strsep(&rest, "\n"); rest != NULL; line = strsep(&rest, "\n")) {
-        json_t *row = json_object();
-
-        for (const char *keys = STATEMENTS_KEYS; *keys != '\0' && line != NULL;) {
-            keys = put_field(row, keys, strsep(&line, "\t"));
-        }
-        if (!is_hawsers(pg, row)) {
-            (void)json_array_append(rows, row);
-        }
-        json_decref(row);
+    if (first_end == NULL) { /* the statistics are off */
+        return;
     }
-    free(copy);
+    (void)snprintf(first, sizeof first, "%.*s\n", (int)(first_end - lines), lines);
+    activity_rows_add_lines(json_object_get(m->result, "statistics"), STATISTICS_KEYS, first);
+    activity_rows_add_lines(rows, STATEMENTS_KEYS, first_end + 1);
+    for (size_t i = json_array_size(rows); i-- > 0;) {
+        if (is_hawsers(m->pg, json_array_get(rows, i))) {
+            (void)json_array_remove(rows, i);
+        }
+    }
+}
+
+static void
+add_rows(struct measurement *m, const struct pg_answer *answer)
+{
+    json_t *rows = json_object_get(m->result, STEPS[m->step].name);
+    const size_t n_before = json_array_size(rows);
+
+    if (m->step == STATEMENTS || m->step == TOTALS) {
+        add_statements(m, pg_answer_get(answer, 0, 0));
+        return;
+    }
+    activity_rows_add_answer(rows, STEPS[m->step].keys, answer);
+    for (size_t i = n_before; m->step == TABLES && i < json_array_size(rows); i++) {
+        (void)json_object_set(
+            json_array_get(rows, i), "database", json_object_get(visited_database(m), "name"));
+    }
 }
 
 /* ---- steps ---- */
@@ -168,13 +132,23 @@ connect_to(struct measurement *m, const char *database)
 static void
 ask(struct measurement *m)
 {
-    const bool hides_texts = m->step == SESSIONS && m->scope == PG_ACTIVITY_WAITS;
+    const char *postponed = m->pg->activity->postponed.data;
+    struct pg_text sql = {0};
 
-    (void)pg_session_ask(m->session,
-                         hides_texts ? SESSIONS_SQL("NULL") : STEPS[m->step].sql,
-                         ANSWER_MS,
-                         on_answer,
-                         m);
+    if (!pg_session_is_open(m->session)) {
+        pg_text_add(&sql, "BEGIN; SET " CHOSEN_NAME " = ");
+        pg_text_add_literal(&sql, m->step < TABLES ? m->name : "");
+        pg_text_add(&sql, ";" PRELUDE "COMMIT;");
+    }
+    if (m->step == SESSIONS && m->scope == PG_ACTIVITY_WAITS) {
+        pg_text_add(&sql, "%s", SESSIONS_SQL("NULL"));
+    } else if (m->step == DATABASES) {
+        pg_text_add(&sql, DATABASES_SQL, postponed != NULL ? postponed : "");
+    } else {
+        pg_text_add(&sql, "%s", STEPS[m->step].sql);
+    }
+    (void)pg_session_ask(m->session, sql.data, ANSWER_MS, on_answer, m);
+    pg_text_free(&sql);
 }
 
 static void
@@ -185,17 +159,17 @@ forget(struct measurement *m)
     *m = (struct measurement){0};
 }
 
+/* The callback may begin the next measurement. */
 static void
 finish(struct measurement *m)
 {
-    m->done(m->data, m->result);
-    forget(m);
-}
+    const pg_activity_fn done = m->done;
+    void *data = m->data;
+    json_t *result = json_incref(m->result);
 
-static const json_t *
-visited_database(const struct measurement *m)
-{
-    return json_array_get(json_object_get(m->result, "databases"), m->n_visited - 1);
+    forget(m);
+    done(data, result);
+    json_decref(result);
 }
 
 static void
@@ -205,25 +179,36 @@ note_unread(struct measurement *m, const char *why)
         json_object_get(m->result, "unread"),
         json_pack("{s:s, s:O?, s:o}",
                   "what",
-                  STEPS[m->step].name,
+                  m->step == STATEMENTS ? "texts of the statements" : STEPS[m->step].name,
                   "database",
                   m->step == TABLES ? json_object_get(visited_database(m), "name") : NULL,
                   "why",
-                  text_json(why)));
+                  activity_rows_text(why)));
 }
 
+/* The first database is always visited, so a named one is, and every measurement makes progress. */
 static void
 visit_next_database(struct measurement *m)
 {
+    struct pg_text *postponed = &m->pg->activity->postponed;
+    const bool is_late =
+        m->n_visited > 0 && uv_now(m->pg->config.loop) - m->began_ms > DATABASES_MS;
+
+    if (m->n_visited == 0 && m->name[0] == '\0') {
+        pg_text_free(postponed);
+    }
     for (m->n_visited++; visited_database(m) != NULL; m->n_visited++) {
         const json_t *database = visited_database(m);
 
         if (json_is_true(json_object_get(database, "is_locked"))) {
             note_unread(m, "the database or one of its system catalogs is locked");
-        } else if (uv_now(m->pg->config.loop) - m->began_ms > DATABASES_MS) {
-            note_unread(m, "the server responded too slowly");
+        } else if (is_late) {
+            note_unread(m,
+                        "there was not enough time for all databases. The next request reads the "
+                        "remaining ones first");
+            pg_text_add(postponed, "%s%s", postponed->len > 0 ? "," : "", text_of(database, "oid"));
         } else {
-            connect_to(m, json_string_value(json_object_get(database, "name")));
+            connect_to(m, text_of(database, "raw_name"));
             ask(m);
             return;
         }
@@ -235,7 +220,6 @@ static void
 on_answer(void *data, const struct pg_answer *answer)
 {
     struct measurement *m = data;
-    json_t *rows = json_object_get(m->result, STEPS[m->step].name);
 
     /* Superusers may have taken the reserved connections too. WAL senders have their own. */
     if (answer->rc == HA_EUNREACHABLE && pg_session_was_refused(m->session) && !m->is_walsender &&
@@ -247,18 +231,17 @@ on_answer(void *data, const struct pg_answer *answer)
     }
     if (answer->rc != HA_OK && m->step <= SETTINGS) {
         (void)json_object_clear(m->result);
-        (void)json_object_set_new(m->result, "error", text_json(answer->text));
+        (void)json_object_set_new(m->result, "error", activity_rows_text(answer->text));
         finish(m);
         return;
     }
     if (answer->rc != HA_OK) {
         note_unread(m, answer->text);
-    } else if (m->step == STATEMENTS) {
-        add_statements(m->pg, rows, pg_answer_get(answer, 0, 0));
     } else {
-        add_rows(rows, STEPS[m->step].keys, answer);
+        add_rows(m, answer);
     }
-    m->step += m->step < TABLES;
+    m->step =
+        m->step == STATEMENTS && answer->rc == HA_OK ? DATABASES : m->step + (m->step < TABLES);
     if (m->step == TABLES) {
         visit_next_database(m);
     } else if (m->step > LIMITS && m->scope == PG_ACTIVITY_WAITS) {
@@ -272,6 +255,7 @@ on_answer(void *data, const struct pg_answer *answer)
 bool
 pg_activity_measure(struct postgres *pg,
                     enum pg_activity_scope scope,
+                    const char *name,
                     pg_activity_fn done,
                     void *data)
 {
@@ -282,11 +266,12 @@ pg_activity_measure(struct postgres *pg,
     }
     if (m->result == NULL) {
         *m = (struct measurement){.pg = pg,
-                                  .result = json_pack("{s:[]}", "unread"),
+                                  .result = json_pack("{s:[], s:[]}", "unread", "statistics"),
                                   .scope = scope,
                                   .began_ms = uv_now(pg->config.loop),
                                   .done = done,
                                   .data = data};
+        (void)text_copy(m->name, sizeof m->name, name);
         for (size_t i = 0; i < HA_COUNT_OF(STEPS); i++) {
             (void)json_object_set_new(m->result, STEPS[i].name, json_array());
         }
@@ -308,4 +293,5 @@ pg_activity_close(struct postgres *pg)
     for (size_t i = 0; i < PG_ACTIVITY_SCOPES; i++) {
         forget(&pg->activity->of[i]);
     }
+    pg_text_free(&pg->activity->postponed);
 }

@@ -2,8 +2,9 @@
  * pg_activity.h - asks the server what its sessions are doing, and what has been slow.
  *
  * The result is a JSON object with an array of rows for each question of activity_sql.h:
- * "sessions", "limits" and, for PG_ACTIVITY_ALL, also "settings", "statements" and "tables".
- * "unread" lists what could not be read. If the sessions are unknown, it has only "error".
+ * "sessions", "limits" and, for PG_ACTIVITY_ALL, also "settings", "statistics", "statements" and
+ * "tables". "unread" lists what could not be read. If the sessions are unknown, the result has only
+ * "error".
  *
  * Threads: the loop's.
  */
@@ -12,6 +13,8 @@
 
 #include <jansson.h>
 #include <stdbool.h>
+
+#define PG_ACTIVITY_NAME_MAX 256 /* 63 characters of any encoding, in UTF-8 */
 
 struct postgres;
 
@@ -25,9 +28,11 @@ enum pg_activity_scope {
 typedef void (*pg_activity_fn)(void *data, json_t *measured);
 
 /* Returns false if the server cannot be asked now. Otherwise `done` runs later, unless `pg` closes.
- * If a measurement of that scope is running already, only its own `done` runs. */
+ * If a measurement of that scope is running already, only its own `done` runs. Unless `name` is "",
+ * the statements and tables are only those of the database or role with that name. */
 bool pg_activity_measure(struct postgres *pg,
                          enum pg_activity_scope scope,
+                         const char *name,
                          pg_activity_fn done,
                          void *data);
 

@@ -206,6 +206,9 @@ pg_adopt_read(struct postgres *pg)
         .max_replication_slots = strtoul(value_of(&r, SLOTS), NULL, 0),
         .sizes = r.sizes,
         .statistics_given = r.statistics_given,
+        .preloads_statistics =
+            strstr(value_of(altered.values[LIBRARIES].len != 0 ? &altered : &r, LIBRARIES),
+                   PG_QUERY_STATS_LIBRARY) != NULL,
     };
     pg_sizes_measure(pg, &pg->adopted->sizes);
     read_connections(pg, &r, &altered);

@@ -37,6 +37,7 @@ struct pg_adopted {
     bool needs_cron_workers; /* pg_cron is loaded, and nobody says how its jobs connect */
     struct pg_sizes sizes;
     unsigned statistics_given; /* see pg_query_stats_take_line() */
+    bool preloads_statistics;  /* the files list pg_stat_statements in shared_preload_libraries */
     struct pg_wal_terms wal;
 };
 

@@ -54,14 +54,28 @@ pg_query_stats_take_line(unsigned *given, const char *name)
     }
 }
 
-/* The module reads the first line: fence/ha_fence/statistics.c. */
+static bool
+is_library_declared(const struct postgres *pg)
+{
+    const char *libraries = pg_user_conf_get(pg->user_conf, "shared_preload_libraries");
+
+    return libraries != NULL && strstr(libraries, PG_QUERY_STATS_LIBRARY) != NULL;
+}
+
+/* The module reads the first two lines: fence/ha_fence/statistics.c and query_texts.c. */
 void
-pg_query_stats_add_defaults(const struct postgres *pg, unsigned given, struct pg_text *text)
+pg_query_stats_add_defaults(const struct postgres *pg,
+                            unsigned given,
+                            bool is_in_files,
+                            struct pg_text *text)
 {
     if (!is_on(pg)) {
         return;
     }
     pg_text_add(text, PG_USER_CONF_STATISTICS " = on\n");
+    pg_text_add(text,
+                "ha_fence.resets_statistics = %s\n",
+                is_in_files || is_library_declared(pg) ? "off" : "on");
     for (size_t i = 0; i < HA_COUNT_OF(DEFAULTS); i++) {
         if ((given >> i & 1) == 0) {
             pg_text_add(text, "%s = %s\n", DEFAULTS[i].name, DEFAULTS[i].value);

@@ -20,6 +20,11 @@ bool pg_query_stats_wants_library(const struct postgres *pg);
 /* For each line of postgresql.conf. `given` collects the settings that must keep their value. */
 void pg_query_stats_take_line(unsigned *given, const char *name);
 
-void pg_query_stats_add_defaults(const struct postgres *pg, unsigned given, struct pg_text *text);
+/* `is_in_files` means that the data directory's own files preload the library. If the user preloads
+ * it there or in the settings, Hawser never resets the statistics. */
+void pg_query_stats_add_defaults(const struct postgres *pg,
+                                 unsigned given,
+                                 bool is_in_files,
+                                 struct pg_text *text);
 
 #endif

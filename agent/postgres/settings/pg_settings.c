@@ -252,7 +252,8 @@ pg_settings_write(struct postgres *pg, struct err *err)
     if (pg->adopted->needs_cron_workers) { /* else a job logs in at localhost, without a password */
         pg_text_add(&text, "cron.use_background_workers = on\n");
     }
-    pg_query_stats_add_defaults(pg, pg->adopted->statistics_given, &text);
+    pg_query_stats_add_defaults(
+        pg, pg->adopted->statistics_given, pg->adopted->preloads_statistics, &text);
     pg_parts_add_defaults(pg, &text);
     pg_user_conf_write(pg->user_conf, "shared_preload_libraries", &text);
     pg_text_add(&text,

@@ -1,5 +1,7 @@
 #include "agent/shell/findings/activity.h"
 
+#include <string.h>
+
 #include "agent/api/activity/api_activity.h"
 #include "agent/api/activity/contention.h"
 #include "agent/api/api_answer.h"
@@ -80,37 +82,72 @@ activity_follow(struct agent *agent, struct api_board *board)
                                           has_sign(pg_watch_pressure(agent->postgres), now))) {
         a->board = board;
         a->asked_ms = now;
-        (void)pg_activity_measure(agent->postgres, PG_ACTIVITY_WAITS, on_waits, agent);
+        (void)pg_activity_measure(agent->postgres, PG_ACTIVITY_WAITS, "", on_waits, agent);
     }
 }
 
 /* `measured` is NULL on a witness. */
 static void
-render(const struct agent *agent, const json_t *measured, struct api_answer *answer)
+render(const struct agent *agent,
+       const json_t *measured,
+       const char *application,
+       struct api_answer *answer)
 {
     json_t *servers = json_array();
 
     if (measured != NULL) {
         (void)json_array_append_new(
             servers,
-            api_activity_json(measured, agent->core.config.name, agent->core.config.address));
+            api_activity_json(
+                measured, agent->core.config.name, agent->core.config.address, application));
     }
     api_answer_json(answer, 200, json_pack("{s:o}", "servers", servers));
 }
 
+/* Answers the first request, and all others for the same application. */
 static void
-answer_all(void *data, json_t *measured)
+answer_first(struct agent *agent, const json_t *measured)
 {
-    struct agent *agent = data;
     struct agent_activity *a = &agent->activity;
+    const struct agent_activity_request first = a->requests[0];
     struct api_answer answer = {0};
+    size_t n_left = 0;
 
-    render(agent, measured, &answer);
-    for (size_t i = 0; i < a->n && agent->http != NULL; i++) {
-        (void)http_finish(agent->http, a->tickets[i], &answer.http);
+    render(agent, measured, first.application, &answer);
+    for (size_t i = 0; i < a->n; i++) {
+        if (strcmp(a->requests[i].application, first.application) != 0) {
+            a->requests[n_left++] = a->requests[i];
+        } else if (agent->http != NULL) {
+            (void)http_finish(agent->http, a->requests[i].ticket, &answer.http);
+        }
     }
     api_answer_free(&answer);
-    a->n = 0;
+    a->n = n_left;
+}
+
+static void on_measured(void *data, json_t *measured);
+
+/* One measurement runs at a time, so that many requests cost the server no more than one. */
+static void
+measure_next(struct agent *agent)
+{
+    struct agent_activity *a = &agent->activity;
+
+    while (a->n > 0 &&
+           !pg_activity_measure(
+               agent->postgres, PG_ACTIVITY_ALL, a->requests[0].application, on_measured, agent)) {
+        json_t *failure = json_pack("{s:s}", "error", "PostgreSQL does not accept connections");
+
+        answer_first(agent, failure);
+        json_decref(failure);
+    }
+}
+
+static void
+on_measured(void *data, json_t *measured)
+{
+    answer_first(data, measured);
+    measure_next(data);
 }
 
 void
@@ -119,22 +156,25 @@ activity_on_request(struct agent *agent,
                     struct http_exchange *exchange)
 {
     struct agent_activity *a = &agent->activity;
+    struct agent_activity_request waiting = {0};
     struct api_answer answer = {0};
 
-    (void)request;
-    if (a->n == HA_COUNT_OF(a->tickets)) {
+    if (strstr(request->query, "name=") != NULL &&
+        !http_query_get(request->query, "name", waiting.application, sizeof waiting.application)) {
+        api_answer_error(
+            &answer, 400, "the parameter name must be the name of a database or a role");
+    } else if (a->n == HA_COUNT_OF(a->requests)) {
         api_reply_busy(
             REASON_BUSY, "too many requests are waiting for the activity; try again", &answer);
     } else if (agent->postgres == NULL) {
-        render(agent, NULL, &answer);
-    } else if (pg_activity_measure(agent->postgres, PG_ACTIVITY_ALL, answer_all, agent)) {
-        a->tickets[a->n++] = http_defer(exchange);
-        return;
+        render(agent, NULL, "", &answer);
     } else {
-        json_t *failure = json_pack("{s:s}", "error", "PostgreSQL does not accept connections");
-
-        render(agent, failure, &answer);
-        json_decref(failure);
+        waiting.ticket = http_defer(exchange);
+        a->requests[a->n++] = waiting;
+        if (a->n == 1) {
+            measure_next(agent);
+        }
+        return;
     }
     api_answer_send(exchange, &answer);
 }

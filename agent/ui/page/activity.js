@@ -34,13 +34,15 @@ function command(row, purpose) {
     return line && [h("p.note", purpose), h("pre", h("code", line))];
 }
 
-function list(rows, draw) {
+// The agent shortens a very long list, and counts the rows that it omits.
+function list(rows, draw, omitted = 0) {
+    const more = Math.max(rows.length - ROWS_SHOWN, 0) + omitted;
     return [h("ul", rows.slice(0, ROWS_SHOWN).map((row) => h("li", draw(row)))),
-        rows.length > ROWS_SHOWN && h("p.note", `and ${rows.length - ROWS_SHOWN} more`)];
+        more > 0 && h("p.note", `and ${more} more`)];
 }
 
-function section(title, rows, draw) {
-    return [h("h4", title), rows.length > 0 ? list(rows, draw) : h("p.note", "None")];
+function section(title, rows, draw, omitted) {
+    return [h("h4", title), rows.length > 0 ? list(rows, draw, omitted) : h("p.note", "None")];
 }
 
 function limit(l) {
@@ -69,7 +71,8 @@ function purposeOfEnding(s) {
 }
 
 function queue(q) {
-    return [list(q.sessions, process), command(q, purposeOfEnding(q.sessions[0]))];
+    return [list(q.sessions, process, q.omitted?.sessions),
+        command(q, purposeOfEnding(q.sessions[0]))];
 }
 
 function running(s) {
@@ -78,7 +81,23 @@ function running(s) {
 
 function total(s) {
     return [`${span(s.total_ms)} in ${count(s.calls, "call")}, ` +
-        `${span(s.total_ms / Math.max(s.calls, 1))} each (`, client(s), ")", statement(s)];
+        `${span(s.total_ms / Math.max(s.calls, 1))} each (`, client(s), ")",
+    statement(s) || h("p.note", `Query ID ${s.query_id}`)];
+}
+
+function statistics(s) {
+    const since = Number.isInteger(s.statistics_reset_ago_s)
+        ? `Hawser reset the statistics ${duration(s.statistics_reset_ago_s * 1000)} ago`
+        : "PostgreSQL started";
+    return [section(`Statements that took most time since ${since}`, s.statements, total,
+        s.omitted?.statements),
+    s.are_texts_too_large && h("p.note", "The texts of the statements are not shown, because " +
+        "together they take more than 20 MB.")];
+}
+
+function unread(u) {
+    return `Could not read the ${u.what}` +
+        `${u.database ? ` of the database ${u.database}` : ""}: ${u.why}`;
 }
 
 function table(t) {
@@ -96,14 +115,14 @@ function server(s) {
         l.kind === "server" || (l.used > 0 && (l.kind === "role" || l.limit !== null)));
     return [h("h3", `${s.name} (${s.is_primary ? "primary" : "standby"})`),
         section("Connections", limits, limit),
-        section("Blocked sessions, below the one that blocks them", s.queues, queue),
-        section("Longest running statements and transactions", s.running, running),
-        s.has_statistics &&
-            section("Statements that took most time since PostgreSQL started", s.statements,
-                total),
-        s.is_primary && section("Tables whose vacuum is overdue", s.tables, table),
-        s.unread.map((u) => h("p.note", `Could not read the ${u.what}` +
-            `${u.database ? ` of the database ${u.database}` : ""}: ${u.why}`)),
+        section("Blocked sessions, below the one that blocks them", s.queues, queue,
+            s.omitted?.queues),
+        section("Longest running statements and transactions", s.running, running,
+            s.omitted?.running),
+        s.has_statistics && statistics(s),
+        s.is_primary &&
+            section("Tables whose vacuum is overdue", s.tables, table, s.omitted?.tables),
+        s.unread.length > 0 && list(s.unread, unread, s.omitted?.unread),
         command({ command: s.shown_enable_command ?? s.enable_command },
             "To record which statements take the most time, " +
             "run this command, which restarts the servers one at a time:")];

@@ -63,7 +63,7 @@ ARROWS = {
               "store/document/document.h", "store/document/document_mask.h",
               "store/document/tag.h", "agent/config/spelling.h",
               "agent/api/patroni/patroni_keys.h", "agent/postgres/sql/pg_extension_sql.h",
-              "agent/postgres/sql/pg_sql.h"],
+              "agent/postgres/sql/pg_sql.h", "agent/api/activity/activity_filter.h"],
     "tools/hactl/ui": ["base/", "tools/hactl/", "agent/net/http/http.h", "agent/ui/ui.h"],
     "tools/hadeploy": ["base/", "tools/hadeploy/", "tools/hactl/", "agent/core/io/rules.h",
                        "agent/core/io/gateway_facts.h", "agent/config/", "trust/subject.h",

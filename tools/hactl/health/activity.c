@@ -2,10 +2,15 @@
 
 #include <string.h>
 
+#include "agent/api/activity/activity_filter.h"
+#include "base/text.h"
 #include "tools/hactl/common/change.h"
 #include "tools/hactl/health/activity_text.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/verbs.h"
+
+#define NAME_LEN_MAX 252 /* 63 characters in UTF-8 */
+#define PATH_SIZE (32 + 3 * NAME_LEN_MAX)
 
 static void
 add_failure(json_t *servers, const struct answer *status, const struct answer *answer)
@@ -34,20 +39,36 @@ add_servers(json_t *servers, const json_t *more)
     }
 }
 
+/* A longer name cannot exist. It is left out, so that no server turns out to know it. */
+static void
+format_path(const char *name, char path[PATH_SIZE])
+{
+    size_t len = text_copy(path, PATH_SIZE, "/hawser/activity");
+
+    if (name[0] != '\0' && strlen(name) <= NAME_LEN_MAX) {
+        len += text_copy(path + len, PATH_SIZE - len, "?name=");
+        for (; *name != '\0'; name++) {
+            len += (size_t)snprintf(path + len, PATH_SIZE - len, "%%%02X", (unsigned char)*name);
+        }
+    }
+}
+
 /* Only the agents that have just responded are asked, so that a dead machine costs no time. */
 json_t *
-activity_collect(const struct agents *agents, const struct answers *status)
+activity_collect(const struct agents *agents, const struct answers *status, const char *name)
 {
     struct agents living = {.client = agents->client};
     json_t *servers = json_array();
     struct answers answers;
+    char path[PATH_SIZE];
 
+    format_path(name, path);
     for (size_t i = 0; i < status->n; i++) {
         if (status->at[i].status != 0) {
             memcpy(living.urls[living.n++], agents->urls[i], HACTL_URL_MAX);
         }
     }
-    client_ask_patiently(&living, "/hawser/activity", &answers);
+    client_ask_patiently(&living, path, &answers);
     for (size_t i = 0, k = 0; i < status->n; i++) {
         const struct answer *answer = status->at[i].status != 0 ? &answers.at[k++] : &status->at[i];
         const json_t *more = json_object_get(answer->json, "servers");
@@ -62,51 +83,6 @@ activity_collect(const struct agents *agents, const struct answers *status)
     return json_pack("{s:o}", "servers", servers);
 }
 
-/* ---- one application ---- */
-
-/* A queue or a limit belongs to an application if one of its sessions does. */
-static bool
-concerns(const json_t *row, const char *name)
-{
-    const json_t *parts = json_object_get(row, "sessions");
-
-    if (strcmp(picture_text(row, "kind"), "server") == 0) {
-        return true;
-    }
-    parts = parts != NULL ? parts : json_object_get(row, "holders");
-    for (size_t i = 0; i <= json_array_size(parts); i++) {
-        const json_t *part = i == 0 ? row : json_array_get(parts, i - 1);
-
-        if (strcmp(picture_text(part, "database"), name) == 0 ||
-            strcmp(picture_text(part, "role"), name) == 0 ||
-            strcmp(picture_text(part, "name"), name) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Returns whether the server knows the name. */
-static bool
-keep_application(const json_t *server, const char *name)
-{
-    static const char *const LISTS[] = {"connections", "queues", "running", "statements", "tables"};
-    size_t n_kept = 0;
-
-    for (size_t i = 0; i < HA_COUNT_OF(LISTS); i++) {
-        json_t *list = json_object_get(server, LISTS[i]);
-
-        for (size_t k = json_array_size(list); k-- > 0;) {
-            if (concerns(json_array_get(list, k), name)) {
-                n_kept++;
-            } else {
-                (void)json_array_remove(list, k);
-            }
-        }
-    }
-    return n_kept > 1; /* the server's own limit is always kept */
-}
-
 static enum exit_status
 show(struct context *c, json_t *activity, const char *name)
 {
@@ -116,7 +92,7 @@ show(struct context *c, json_t *activity, const char *name)
 
     for (size_t i = 0; i < json_array_size(servers); i++) {
         n_failed += picture_text(json_array_get(servers, i), "error")[0] != '\0';
-        is_known |= name != NULL && keep_application(json_array_get(servers, i), name);
+        is_known |= name != NULL && activity_filter_keep(json_array_get(servers, i), name);
     }
     if (!is_known && n_failed < json_array_size(servers)) {
         named_fputs("hactl: there is no database and no connected role with that name. To see all "
@@ -152,9 +128,10 @@ verb_activity(struct context *c)
     }
     status = EXIT_UNREACHABLE;
     if (picture_ask(c, &answers) != NULL) {
-        json_t *activity = activity_collect(&c->agents, &answers);
+        const char *name = c->options.n_words > 0 ? c->options.words[0] : NULL;
+        json_t *activity = activity_collect(&c->agents, &answers, name != NULL ? name : "");
 
-        status = show(c, activity, c->options.n_words > 0 ? c->options.words[0] : NULL);
+        status = show(c, activity, name);
         json_decref(activity);
     }
     answers_free(&answers);

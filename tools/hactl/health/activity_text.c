@@ -10,6 +10,8 @@
 #define INDENT_MAX 6
 #define LONG_S 10          /* from then on, a transaction gets the command that ends it */
 #define NOTICEABLE_MS 1000 /* below it, statements get no advice, and a standby's are left out */
+#define FREQUENT_CALLS 10
+#define DATABASES_NAMED 3
 
 struct printer {
     FILE *out;
@@ -52,11 +54,16 @@ n_shown(const struct printer *p, const json_t *list, size_t most)
     return p->is_verbose || json_array_size(list) < most ? json_array_size(list) : most;
 }
 
+/* The agent shortens a very long list, and counts the rows that it omits. */
 static void
-print_rest(const struct printer *p, const json_t *list, size_t most)
+print_rest(const struct printer *p, const json_t *parent, const char *key, size_t most)
 {
-    if (n_shown(p, list, most) < json_array_size(list)) {
-        (void)fprintf(p->out, "    ... and %zu more\n", json_array_size(list) - most);
+    const json_t *list = json_object_get(parent, key);
+    const size_t n_more = json_array_size(list) - n_shown(p, list, most) +
+                          (size_t)picture_int(json_object_get(parent, "omitted"), key);
+
+    if (n_more > 0) {
+        (void)fprintf(p->out, "    ... and %zu more\n", n_more);
     }
 }
 
@@ -132,7 +139,7 @@ print_limit(const struct printer *p, const json_t *limit)
         print_client(p, holder);
         (void)fputs(")\n", p->out);
     }
-    print_rest(p, holders, HOLDERS_SHOWN);
+    print_rest(p, limit, "holders", HOLDERS_SHOWN);
 }
 
 static void
@@ -158,6 +165,7 @@ print_connections(const struct printer *p, const json_t *server)
             print_limit(p, limit);
         }
     }
+    print_rest(p, server, "connections", SIZE_MAX);
 }
 
 static void
@@ -215,7 +223,7 @@ print_queue(const struct printer *p, const json_t *queue)
     for (size_t i = 0; i < n_shown(p, sessions, ROWS_SHOWN - 1); i++) {
         print_session(p, json_array_get(sessions, i));
     }
-    print_rest(p, sessions, ROWS_SHOWN - 1);
+    print_rest(p, queue, "sessions", ROWS_SHOWN - 1);
     print_command(p, purpose_of_ending(json_array_get(sessions, 0)), queue);
 }
 
@@ -247,6 +255,9 @@ print_total(const struct printer *p, const json_t *statement)
                   span_of(calls > 0 ? total_ms / calls : 0).text);
     print_client(p, statement);
     (void)fputs(")\n", p->out);
+    if (picture_text(statement, "query")[0] == '\0') {
+        (void)fprintf(p->out, "      query ID %s\n", picture_text(statement, "query_id"));
+    }
     print_statement(p, 6, "", statement);
 }
 
@@ -286,47 +297,113 @@ print_section(const struct printer *p,
     for (size_t i = 0; i < n_shown(p, list, ROWS_SHOWN); i++) {
         print_row(p, json_array_get(list, i));
     }
-    print_rest(p, list, ROWS_SHOWN);
+    print_rest(p, server, key, ROWS_SHOWN);
+}
+
+/* A statement that ran only a few times, such as a migration, is no reason for an index. Neither is
+ * one that takes less than a millisecond. */
+static bool
+shows_frequent_slow_statement(const struct printer *p, const json_t *statements)
+{
+    for (size_t i = 0; i < n_shown(p, statements, ROWS_SHOWN); i++) {
+        const json_t *statement = json_array_get(statements, i);
+        const int64_t calls = picture_int(statement, "calls");
+        const int64_t total_ms = picture_int(statement, "total_ms");
+
+        if (calls >= FREQUENT_CALLS && total_ms >= NOTICEABLE_MS && total_ms >= calls &&
+            picture_text(statement, "query")[0] != '\0') {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void
+print_statistics(const struct printer *p, const json_t *server)
+{
+    const json_t *statements = json_object_get(server, "statements");
+    char title[128] = "Statements that took most time since PostgreSQL started";
+
+    if (!picture_bool(server, "is_primary") && !p->is_verbose &&
+        picture_int(json_array_get(statements, 0), "total_ms") < NOTICEABLE_MS) {
+        return;
+    }
+    if (json_is_integer(json_object_get(server, "statistics_reset_ago_s"))) {
+        (void)snprintf(title,
+                       sizeof title,
+                       "Statements that took most time since Hawser reset the statistics %s ago",
+                       age_of(server, "statistics_reset_ago_s").text);
+    }
+    print_section(p, server, "statements", title, print_total);
+    if (picture_bool(server, "are_texts_too_large")) {
+        (void)fputs(
+            "  The texts of the statements are not shown, because together they take more "
+            "than 20 MB.\n  See docs/guide/slow.md#if-the-texts-of-statements-are-missing\n",
+            p->out);
+    }
+    if (shows_frequent_slow_statement(p, statements)) {
+        (void)fputs("  A statement that is both frequent and slow usually lacks an index. Run "
+                    "EXPLAIN on it.\n  If the plan shows Seq Scan on a large table, create an "
+                    "index for its WHERE clause.\n  See docs/guide/slow.md\n",
+                    p->out);
+    }
+}
+
+/* Returns how many entries, from `first` on, are databases that were not read for one reason. */
+static size_t
+count_alike(const json_t *unread, size_t first)
+{
+    const char *why = picture_text(json_array_get(unread, first), "why");
+    size_t end = first;
+
+    while (picture_text(json_array_get(unread, end), "database")[0] != '\0' &&
+           strcmp(picture_text(json_array_get(unread, end), "why"), why) == 0) {
+        end++;
+    }
+    return end - first;
+}
+
+static void
+print_unread(const struct printer *p, const json_t *server)
+{
+    const json_t *unread = json_object_get(server, "unread");
+
+    for (size_t i = 0; i < json_array_size(unread);) {
+        const json_t *entry = json_array_get(unread, i);
+        const size_t n = count_alike(unread, i);
+        const size_t n_named = p->is_verbose || n < DATABASES_NAMED ? n : DATABASES_NAMED;
+
+        (void)fprintf(p->out, "Could not read the %s", picture_text(entry, "what"));
+        for (size_t k = 0; k < n_named; k++) {
+            (void)fprintf(p->out,
+                          "%s%s",
+                          k > 0   ? ", "
+                          : n > 1 ? " of the databases "
+                                  : " of the database ",
+                          picture_text(json_array_get(unread, i + k), "database"));
+        }
+        if (n_named < n) {
+            (void)fprintf(p->out, " and %zu more", n - n_named);
+        }
+        (void)fprintf(p->out, ": %s\n", picture_text(entry, "why"));
+        i += n > 0 ? n : 1;
+    }
+    print_rest(p, server, "unread", SIZE_MAX);
 }
 
 static void
 print_server(const struct printer *p, const json_t *server)
 {
-    const json_t *unread = json_object_get(server, "unread");
-    const json_t *slowest = json_array_get(json_object_get(server, "statements"), 0);
-
     print_connections(p, server);
     print_section(
         p, server, "queues", "Blocked sessions, below the one that blocks them", print_queue);
     print_section(
         p, server, "running", "Longest running statements and transactions", print_running);
-    if (picture_bool(server, "has_statistics") &&
-        (picture_bool(server, "is_primary") || p->is_verbose ||
-         picture_int(slowest, "total_ms") >= NOTICEABLE_MS)) {
-        print_section(p,
-                      server,
-                      "statements",
-                      "Statements that took most time since PostgreSQL started",
-                      print_total);
-        if (picture_int(slowest, "total_ms") >= NOTICEABLE_MS) {
-            (void)fputs("  A statement that is both frequent and slow usually lacks an index. Run "
-                        "EXPLAIN on it.\n  If the plan shows Seq Scan on a large table, create an "
-                        "index for its WHERE clause.\n  See docs/guide/slow.md\n",
-                        p->out);
-        }
+    if (picture_bool(server, "has_statistics")) {
+        print_statistics(p, server);
     }
     print_section(p, server, "tables", "Tables whose vacuum is overdue", print_table);
-    for (size_t i = 0; i < json_array_size(unread); i++) {
-        const json_t *entry = json_array_get(unread, i);
-        const char *database = picture_text(entry, "database");
-
-        (void)fprintf(p->out,
-                      "Could not read the %s%s%s: %s\n",
-                      picture_text(entry, "what"),
-                      database[0] != '\0' ? " of the database " : "",
-                      database,
-                      picture_text(entry, "why"));
-    }
+    print_unread(p, server);
 }
 
 void

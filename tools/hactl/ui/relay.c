@@ -46,9 +46,7 @@ send_json(struct http_exchange *exchange, int status, const json_t *json)
                                        .body = text,
                                        .body_len = strlen(text)};
 
-    http_answer(exchange,
-                answer.body_len <= HTTP_ANSWER_MAX ? &answer
-                                                   : &(struct http_answer){.status = 502});
+    http_answer(exchange, &answer);
     free(text);
 }
 
@@ -104,7 +102,7 @@ relay_activity(const struct relay *relay, struct http_exchange *exchange)
     struct answers status;
 
     client_ask_all(relay->agents, STATUS, &status);
-    json_t *activity = activity_collect(relay->agents, &status);
+    json_t *activity = activity_collect(relay->agents, &status, "");
 
     send_json(exchange, 200, activity);
     json_decref(activity);
