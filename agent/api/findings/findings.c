@@ -9,6 +9,8 @@
 #include "agent/api/findings/finders.h"
 #include "base/text.h"
 
+#define SEGMENT_BYTES (UINT64_C(16) << 20) /* PostgreSQL's default */
+
 #define FINDING(code, severity, after, topic, entry, function, ...) function,
 
 static void (*const FUNCTIONS[])(const struct finder *f) = {
@@ -99,10 +101,21 @@ take_from_live(const struct picture *p, const struct picture_member *m, json_t *
     }
 }
 
+/* It was the holder when it was last heard, and another member is the primary. */
+static bool
+is_replaced(const struct picture *p, const struct picture_member *m)
+{
+    return m->status.holder == m->id && p->leader != NULL && p->leader != m;
+}
+
 /* A silent member's disk is no emptier for its silence. What had not lasted yet may have been a
  * part of its stop. */
 static void
-take_from_silent(const struct picture_member *m, const json_t *report, json_t *said, json_t *list)
+take_from_silent(const struct picture *p,
+                 const struct picture_member *m,
+                 const json_t *report,
+                 json_t *said,
+                 json_t *list)
 {
     const int64_t heard_ms = get_int(report, "heard_ms");
     const struct finding_kind *kind = findings_kind(get_text(said, "code"));
@@ -112,6 +125,7 @@ take_from_silent(const struct picture_member *m, const json_t *report, json_t *s
 
     if (kind != NULL && kind->stops_writes == NULL && !kind->doubts_writes &&
         kind->measured_within_s == 0 && has_lasted &&
+        !(kind->ends_with_role && is_replaced(p, m)) &&
         strcmp(get_text(said, "address"), m->address) == 0 &&
         finding_with_id(list, get_text(said, "id")) == NULL) {
         json_t *kept = json_copy(said);
@@ -134,7 +148,7 @@ take_reports(const struct picture *p, const struct api_board *board, json_t *lis
             if (m->is_fresh) {
                 take_from_live(p, m, json_array_get(all, i), list);
             } else if (!m->is_unwatched) {
-                take_from_silent(m, report, json_array_get(all, i), list);
+                take_from_silent(p, m, report, json_array_get(all, i), list);
             }
         }
     }
@@ -150,14 +164,31 @@ is_primary_settled(const struct picture *p)
            p->core->state.handover == 0;
 }
 
+/* A promotion leaves a history file to archive. So the archive works if neither that file nor a
+ * segment waits, or if a successor has archived a segment of its own timeline. */
+static bool
+has_primary_archived(const struct picture *p, const json_t *finding)
+{
+    const struct pg_facts *pg = &p->leader->status.pg;
+    const bool is_successor = strcmp(get_text(finding, "address"), p->leader->address) != 0;
+
+    return pg->unarchived.lsn != 0 && pg->unarchived.timeline > pg->timeline &&
+           (pg->unarchived.lsn + SEGMENT_BYTES > pg->lsn ||
+            (is_successor && pg->unarchived.lsn > p->core->state.fork_lsn));
+}
+
 bool
 findings_is_unmeasured(const struct picture *p, const json_t *finding)
 {
     const struct finding_kind *kind = findings_kind(get_text(finding, "code"));
     const struct mono since = findings_gateway_primary(p).since;
 
-    return kind != NULL && kind->measured_within_s != 0 && p->standby_leader == NULL &&
-           (!is_primary_settled(p) || mono_sub(p->now, since) / 1000 < kind->measured_within_s);
+    if (kind == NULL || kind->measured_within_s == 0 || p->standby_leader != NULL) {
+        return false;
+    }
+    return !is_primary_settled(p) ||
+           (mono_sub(p->now, since) / 1000 < kind->measured_within_s &&
+            !(kind->ends_with_archiving && has_primary_archived(p, finding)));
 }
 
 /* What the serving primary has found itself, and finds no more, is over. */
@@ -175,8 +206,12 @@ carry_over(const struct picture *p, const json_t *known, json_t *list)
         if (is_over || !findings_is_unmeasured(p, old) || finding_with_id(list, text) != NULL) {
             continue;
         }
+        const char *former_text = findings_kind(get_text(old, "code"))->former_text;
         json_t *kept = json_copy(old);
 
+        if (former_text != NULL) {
+            put_text(kept, "text", former_text);
+        }
         put_text(kept, "id", text); /* release 0.4.0 has the member in it */
         if (!is_carried) {
             picture_time(p->wall_ms, text);

@@ -31,6 +31,9 @@ struct finding_kind {
     /* Not 0: the finding is about whichever member is the primary, and a new primary may need so
      * long to find it again. Until then the finding stays. */
     int measured_within_s;
+    bool ends_with_archiving;    /* or only until that primary has archived WAL */
+    const char *former_text;     /* meanwhile, if the usual text calls its member the primary */
+    bool ends_with_role;         /* it is not kept for a lost primary that has a successor */
     enum advice_problem problem; /* for find_outage() */
     const char *stops_writes;    /* the verdict's title while the finding holds; or NULL */
     bool doubts_writes;

@@ -100,6 +100,20 @@ def a_lost_machine_is_one_message_and_its_return_one_more(run):
     check(told(mock) == [text.format(new=new.name) for text in (LOST, BACK)], "\n".join(told(mock)))
 
 
+@scenario
+def a_switchover_to_a_member_that_can_archive_ends_the_finding(run):
+    is_off = f"{run.dir}/is-off"
+    lab, _ = cluster(run, nodes=2, witnesses=1, urls=[URL], env={
+        "POSTGRESQL_CONF": f"archive_mode=on|archive_command='test ! -e {is_off}'"})
+    n1, n2, _ = lab.nodes
+    os.mkdir(is_off)
+    n1.sql("CREATE TABLE t ()", "SELECT pg_switch_wal()")
+    wait_finding(lab, "archiver_fails")
+    lab.hactl("switchover", n2.name, check=True)
+    os.rmdir(is_off)
+    wait_over(lab, "archiver_fails", 60)  # without the proof of archiving, it would stay for 150 s
+
+
 @only_full
 def a_failing_archive_is_one_incident_across_a_switchover(run):
     is_off = f"{run.dir}/is-off"

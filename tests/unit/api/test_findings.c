@@ -424,6 +424,58 @@ a_failing_archive_stays_until_the_next_primary_has_tried_it(void **state)
 }
 
 static void
+a_failing_archive_ends_when_the_next_primary_has_archived(void **state)
+{
+    enum { MB = 1 << 20, FORK = 70 * MB };
+    static const struct {
+        uint64_t lsn;
+        struct pg_unarchived first;
+        bool is_over;
+    } ROWS[] = {
+        {FORK + 1, {0, 0}, false},       /* it has not looked yet */
+        {FORK + 1, {64 * MB, 2}, false}, /* its history file waits */
+        {FORK + 1, {48 * MB, 3}, false}, /* a segment of the old primary waits */
+        {200 * MB, {64 * MB, 3}, false}, /* its own first segment waits */
+        {FORK + 1, {64 * MB, 3}, true},  /* nothing waits */
+        {200 * MB, {80 * MB, 3}, true},  /* it is behind, but makes progress */
+    };
+
+    for (size_t i = 0; i < HA_COUNT_OF(ROWS); i++) {
+        (void)set_up(state);
+        struct pg_facts *pg = &scene_peer(&core, 0)->status.pg;
+
+        scene_peer(&core, 2)->status.rule = RULE_ARCHIVER_FAILS;
+        SCENE_TEXT(scene_peer(&core, 2)->status.why, "running as the primary");
+        assert_string_equal(look(), "Needs attention: archiver_fails");
+        scene_peer(&core, 2)->status.rule = RULE_STREAMING;
+        core.state.fork_lsn = FORK;
+        pg->timeline = 2;
+        pg->lsn = ROWS[i].lsn;
+        pg->unarchived = ROWS[i].first;
+        assert_int_equal(strstr(look(), "archiver_fails") == NULL, ROWS[i].is_over);
+        for (size_t k = 0; k < json_array_size(board.before); k++) {
+            assert_string_not_equal(get_text(json_array_get(board.before, k), "text"),
+                                    "running as the primary");
+        }
+    }
+}
+
+static void
+the_troubles_of_a_lost_primarys_role_end_with_the_failover(void **state)
+{
+    struct peer_view *n3 = scene_peer(&core, 2);
+
+    (void)state;
+    n3->heard_at = mono_add(core.now, -60000);
+    report_of_n3("xmin_held", 20);
+    assert_non_null(strstr(look(), "xmin_held(old)"));
+    n3->status.holder = n3->status.id;
+    assert_null(strstr(look(), "xmin_held"));
+    report_of_n3("disk_fills", 20);
+    assert_non_null(strstr(look(), "disk_fills(old)"));
+}
+
+static void
 diverged_commits_are_a_note_only_after_a_failover_that_needed_no_consent(void **state)
 {
     struct pg_diverged_facts *d = &scene_peer(&core, 2)->status.pg.diverged;
@@ -490,6 +542,8 @@ main(void)
         cmocka_unit_test_setup(a_standbys_low_disk_is_one_entry, set_up),
         cmocka_unit_test_setup(a_muted_cause_does_not_hide_that_writes_fail, set_up),
         cmocka_unit_test_setup(a_failing_archive_stays_until_the_next_primary_has_tried_it, set_up),
+        cmocka_unit_test_setup(a_failing_archive_ends_when_the_next_primary_has_archived, set_up),
+        cmocka_unit_test_setup(the_troubles_of_a_lost_primarys_role_end_with_the_failover, set_up),
         cmocka_unit_test_setup(
             diverged_commits_are_a_note_only_after_a_failover_that_needed_no_consent, set_up),
         cmocka_unit_test_setup(a_needed_standby_that_is_behind_is_not_said_to_be_full, set_up),
