@@ -100,7 +100,7 @@ a_primary_without_inodes_takes_no_writes(void **state)
 }
 
 static void
-an_old_postgresql_is_a_note_that_nobody_is_told_of(void **state)
+an_old_postgresql_is_a_note_with_a_notification(void **state)
 {
     enum { DAY = 86400, DECEMBER_2026 = 1796083200 };
     static const struct {
@@ -144,7 +144,7 @@ an_old_postgresql_is_a_note_that_nobody_is_told_of(void **state)
             }
         }
         assert_string_equal(get_text(note, "text"), ROWS[i].text);
-        assert_null(json_object_get(note, "tell_after_s"));
+        assert_int_equal(json_object_get(note, "tell_after_s") != NULL, note != NULL);
         assert_string_equal(get_text(verdict, "title"), "Healthy");
         json_decref(verdict);
         json_decref(findings);
@@ -535,7 +535,7 @@ main(void)
         cmocka_unit_test_setup(a_good_probe_of_an_earlier_primary_counts_only_shortly_after_its_end,
                                set_up),
         cmocka_unit_test_setup(a_primary_without_inodes_takes_no_writes, set_up),
-        cmocka_unit_test_setup(an_old_postgresql_is_a_note_that_nobody_is_told_of, set_up),
+        cmocka_unit_test_setup(an_old_postgresql_is_a_note_with_a_notification, set_up),
         cmocka_unit_test_setup(the_gateways_that_stay_must_fit_into_max_connections, set_up),
         cmocka_unit_test_setup(a_cause_is_known_at_least_as_grave_and_hides_no_outage, set_up),
         cmocka_unit_test_setup(a_lost_machine_hides_its_own_gateway_and_no_other_fault, set_up),
