@@ -132,6 +132,29 @@ a_pinned_count_that_the_members_cannot_give_yields_to_the_deployed_one(void **un
     assert_int_equal(lab_primary(&lab), 0);
 }
 
+static void
+manual_failover_keeps_the_primary_that_an_automatic_one_has_left(void **unused)
+{
+    (void)unused;
+    begin();
+    lab_power_off(&lab, 0);
+    lab_run(&lab, 10000);
+    const int successor = lab_primary(&lab);
+
+    lab_power_on(&lab, 0);
+    assert_true(lab_run_until_healthy(&lab, successor, 60000));
+    const uint64_t reign = lab.nodes[0].core.state.reign;
+
+    pin((struct pins){.mask = PIN_BIT(PIN_FAILOVER), .failover = FAILOVER_DECLARED}, true);
+    lab_run(&lab, 30000);
+    assert_int_equal(in_force()->failover, FAILOVER_DECLARED);
+    assert_string_equal(in_force()->primary, lab.nodes[successor].address);
+    assert_int_equal(lab.nodes[0].core.state.reign, reign);
+    lab_request_declare(&lab, 0, 0);
+    assert_true(lab_run_until_healthy(&lab, 0, 20000));
+    assert_int_equal(lab.violations, 0);
+}
+
 int
 main(void)
 {
@@ -139,6 +162,7 @@ main(void)
         cmocka_unit_test(the_lease_is_not_lost_to_a_change_of_its_length),
         cmocka_unit_test(a_pin_outlives_a_deployment_whose_value_holds_afterwards),
         cmocka_unit_test(a_pin_does_not_bring_a_former_primary_back),
+        cmocka_unit_test(manual_failover_keeps_the_primary_that_an_automatic_one_has_left),
         cmocka_unit_test(a_pinned_count_that_the_members_cannot_give_yields_to_the_deployed_one),
     };
 
