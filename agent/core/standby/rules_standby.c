@@ -292,6 +292,10 @@ note_unstreamed(struct core *core, struct effect_list *fx, bool follows_primary)
     const bool wants_wal = follows_primary && !is_ahead_of_leader(core) &&
                            mono_sub(core->now, core->standby.had_wal_at) >= replayed_ms;
 
+    if (core->standby.streamed_since.ms != 0) {
+        core->standby.was_stream_brief =
+            !streams_steadily(core) && (core->standby.was_stream_brief || !core->pg.is_streaming);
+    }
     if (!core->pg.is_streaming) {
         core->standby.streamed_since = (struct mono){0};
     } else if (core->standby.streamed_since.ms == 0) {
@@ -369,6 +373,8 @@ explain_following(struct core *core, struct effect_list *fx, bool follows_primar
 {
     const bool is_waiting_out =
         core->config.delay_ms != 0 && core->rebuild.machine.state == REBUILD_IDLE;
+    /* With a full disk, for example, each try streams for a moment. */
+    const bool streams = core->pg.is_streaming && !core->standby.was_stream_brief;
 
     if (core->pg.replay == PG_REPLAY_PAUSED) {
         core_explain(core, fx, RULE_REPLAY_PAUSED);
@@ -377,7 +383,7 @@ explain_following(struct core *core, struct effect_list *fx, bool follows_primar
         core_explain(core, fx, RULE_REPLAY_DELAYED);
     } else if (core->pg.replay == PG_REPLAY_BLOCKED) {
         core_explain(core, fx, RULE_REPLAY_BLOCKED);
-    } else if (!core->pg.is_streaming && !is_waiting_out && !core_is_standby_leader(core)) {
+    } else if (!streams && !is_waiting_out && !core_is_standby_leader(core)) {
         explain_unstreamed(core, fx);
     } else if (core->pg.lacks_snapshot) {
         core_explain(core, fx, RULE_STANDBY_LACKS_SNAPSHOT);
@@ -440,6 +446,8 @@ follow(struct core *core, struct effect_list *fx)
     const char *source = core_is_standby_leader(core) ? from : cascade_source(core, from);
 
     if (strcmp(core->pg.upstream, source) != 0) {
+        core->standby.streamed_since = (struct mono){0};
+        core->standby.was_stream_brief = false;
         core_explain(core, fx, RULE_FOLLOWING, source);
         (void)effect_pg(core, fx, PG_OP_FOLLOW, source);
         return;

@@ -77,6 +77,19 @@ one_that_streams_gets_no_copy(void **unused)
 }
 
 static void
+one_whose_stream_keeps_ending_keeps_one_rule(void **unused)
+{
+    (void)unused;
+    assert_false(run(1000, 1000, 300));
+    for (unsigned i = 0; i < 20; i++) {
+        assert_false(run(200, 1000, i % 2 == 0 ? 1000 : 0));
+        assert_int_equal(core.rule, RULE_NOT_STREAMING);
+    }
+    assert_false(run(3000, 1000, 1000));
+    assert_int_equal(core.rule, RULE_STREAMING);
+}
+
+static void
 one_that_does_not_gets_a_copy_after_30_s(void **unused)
 {
     (void)unused;
@@ -248,6 +261,7 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(one_that_streams_gets_no_copy, set_up),
+        cmocka_unit_test_setup(one_whose_stream_keeps_ending_keeps_one_rule, set_up),
         cmocka_unit_test_setup(one_that_does_not_gets_a_copy_after_30_s, set_up),
         cmocka_unit_test_setup(one_that_is_refused_keeps_its_data_and_says_why, set_up),
         cmocka_unit_test_setup(one_whose_replay_is_held_up_keeps_its_data_and_says_why, set_up),
