@@ -1,5 +1,6 @@
 """Members that come and go by declaration: another REPLICAS_IP, task by task, as Swarm does it."""
 import json
+import re
 
 from members import members_by_hactl, redeploy, start_as_told, wait_members, without
 from clusters import (labs, no_two_primaries_and_none_lost, raft_leader, type_what_status_says,
@@ -128,11 +129,9 @@ def hactl_adds_replaces_and_removes_members_and_restarts_no_other(run):
     check(started(n1) == before[:1], "the primary has restarted")
 
 
-@scenario
-def the_status_says_how_a_reader_that_hactl_added_takes_over(run):
-    """No file counts for the members any more, so the advice must not be to change one."""
+def lose_all_but_a_reader(run, sync):
     lab = run.cluster(nodes=2, witnesses=2, start=False, failover="declared",
-                      env={"HA_SYNC": "off"})
+                      env={"HA_SYNC": sync})
     n1, reader, *witnesses = lab.nodes
     for n in n1, *witnesses:
         n.start(REPLICAS_IP="")
@@ -142,7 +141,26 @@ def the_status_says_how_a_reader_that_hactl_added_takes_over(run):
     n1.sql("CREATE TABLE kept AS SELECT 7 AS n")
     labs.wait_for("the reader to have it", lambda: reader.sql("TABLE kept", check=False) == "7", 60)
     n1.power_off()
+    return lab, reader
+
+
+@scenario
+def the_status_says_how_a_reader_that_hactl_added_takes_over(run):
+    """No file counts for the members any more, so the advice must not be to change one."""
+    lab, reader = lose_all_but_a_reader(run, "off")
     run.note(type_what_status_says(lab, ["At risk if the reader", "members add", "switchover"]))
+    lab.wait_primary(reader)
+    check(reader.sql("UPDATE kept SET n = n + 1 RETURNING n").startswith("8"), "a row is lost")
+
+
+@scenario
+def the_status_advises_accept_for_a_reader_of_a_primary_that_committed_alone(run):
+    lab, reader = lose_all_but_a_reader(run, "on")
+    add, accept = labs.wait_for("the advice", lambda: re.search(
+        r"hactl (members add .*) && hactl (.*)", lab.hactl("status").stdout), 30).groups()
+    check(accept.startswith("accept "), f"the advice is: {accept}")
+    lab.hactl(*add.split(), check=True)
+    lab.hactl(*accept.split(), "--force", check=True)
     lab.wait_primary(reader)
     check(reader.sql("UPDATE kept SET n = n + 1 RETURNING n").startswith("8"), "a row is lost")
 
