@@ -125,6 +125,12 @@ struct sim *partial_new(uint64_t seed);
 /* False when something broke. Else all links are whole, and all machines are on their way back. */
 bool partial_run(struct sim *sim);
 
+/* ---- sparse.c ---- */
+
+struct sim *sparse_new(uint64_t seed);
+/* False when something broke. Else all links are whole, and all machines are on their way back. */
+bool sparse_run(struct sim *sim);
+
 /* ---- environments.c ---- */
 
 struct sim *environments_new(uint64_t seed);

@@ -13,6 +13,7 @@
  *   sim --drills ...                          of three machines, where commits are at stake
  *   sim --storage ...                         in which one member's disk goes back in time
  *   sim --partial ...                         with faults of links and ports that stay
+ *   sim --sparse ...                          in rings and other networks that lack many links
  *   sim --environments ...                    in which members boot with old or minimal files
  *   sim --short-lease ...                     any of these, with HA_SHORT_LEASE_MS=500
  *   sim --draws DIGEST ...                    fails if the seed draws other faults or members
@@ -56,6 +57,7 @@ struct options {
     bool is_drill;
     bool has_bad_storage;
     bool is_partial;
+    bool is_sparse;
     bool has_own_files;
     bool has_short_lease;
     unsigned stop_after;
@@ -210,6 +212,9 @@ world_of(const struct options *o, uint64_t seed)
     if (o->is_partial) {
         return partial_new(seed);
     }
+    if (o->is_sparse) {
+        return sparse_new(seed);
+    }
     if (o->has_own_files) {
         return environments_new(seed);
     }
@@ -229,6 +234,9 @@ run_faults(const struct options *o, struct sim *sim, int64_t end)
     }
     if (o->is_partial) {
         return partial_run(sim);
+    }
+    if (o->is_sparse) {
+        return sparse_run(sim);
     }
     if (o->has_own_files) {
         return environments_run(sim);
@@ -412,6 +420,7 @@ option_of_world(const struct options *o)
            : o->has_site        ? " --sites"
            : o->has_duties      ? " --duties"
            : o->is_partial      ? " --partial"
+           : o->is_sparse       ? " --sparse"
            : o->is_drill        ? " --drills"
            : o->has_bad_storage ? " --storage"
            : o->has_own_files   ? " --environments"
@@ -546,6 +555,8 @@ parse(struct options *o, int argc, char **argv)
             o->has_duties = true;
         } else if (strcmp(argv[i], "--partial") == 0) {
             o->is_partial = true;
+        } else if (strcmp(argv[i], "--sparse") == 0) {
+            o->is_sparse = true;
         } else if (strcmp(argv[i], "--drills") == 0) {
             o->is_drill = true;
         } else if (strcmp(argv[i], "--storage") == 0) {

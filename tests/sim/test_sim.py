@@ -19,7 +19,7 @@ def test_computing_some_histories(seeds, record_property):
 
 
 @pytest.mark.default
-@pytest.mark.parametrize("world", ["--drills", "--storage"])
+@pytest.mark.parametrize("world", ["--drills", "--storage", "--sparse"])
 def test_computing_some_drills(world, record_property):
     programs.run_counting(record_property, "build/tests/sim/sim", world, "--seeds", "1..40",
                           "--quiet")

@@ -25,6 +25,21 @@ governor_leader_votes(const struct core *core)
     return is_voting_member(core, core->durable.id);
 }
 
+/* A member grants a lease only for a reign that it has learned of from the leader. So a new holder
+ * needs a majority whose members reach the leader too. Once the reign is open, the leadership must
+ * leave again: in a ring, the loss of a holder that leads leaves nobody who can win an election. */
+static bool
+shares_majority_with_holder(const struct core *core, uint64_t linked)
+{
+    const struct state *s = &core->state;
+    const struct peer_view *p = core_peer(core, s->holder);
+    const uint64_t of_holder = s->holder == core->durable.id ? core->links.linked
+                               : peer_is_fresh(core, p)      ? links_possible(core, &p->status)
+                                                             : 0;
+
+    return !s->is_opened && !s->is_vacant && sync_size(linked & of_holder) >= core_majority(core);
+}
+
 /* Only members with a link to the leader can use the log, and the holder needs it most. Without a
  * majority nobody can lead. */
 static unsigned
@@ -35,7 +50,11 @@ worth_of(const struct core *core, uint64_t linked)
     if (sync_size(linked) < core_majority(core)) {
         return 0;
     }
-    return sync_size(linked) + (has_holder ? HA_MEMBER_SLOTS : 0);
+    if (!has_holder) {
+        return sync_size(linked);
+    }
+    return sync_size(linked) +
+           (shares_majority_with_holder(core, linked) ? 2U : 1U) * HA_MEMBER_SLOTS;
 }
 
 /* Never one that is leaving: its successor would wait for an election to hear that its reign is

@@ -338,15 +338,19 @@ core_plan(const struct core *core, const struct event *request, struct plan *out
 
 /* ---- the loss of the primary ---- */
 
-/* What it said last stays known, as it would. */
+/* What it said last stays known, as it would. The others lose their links with it. */
 static void
 silence_holder(struct core *copy)
 {
+    const uint64_t others = ~sync_bit(&copy->state, copy->state.holder);
+
     copy->was_holder_live = true;
+    copy->status.linked &= others;
     if (copy->state.holder == copy->durable.id) {
         copy->status_at = (struct mono){0};
     }
     for (size_t i = 0; i < CORE_PEERS_MAX; i++) {
+        copy->peers[i].status.linked &= others;
         if (copy->peers[i].status.id == copy->state.holder) {
             copy->peers[i].heard_at = mono_add(copy->now, -2 * (int64_t)STATUS_FRESH_MS);
         }

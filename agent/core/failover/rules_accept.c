@@ -47,7 +47,8 @@ wrote_on_anothers_timeline(const struct core *core, uint32_t timeline)
            strcmp(row->holder_address, core->config.address) != 0;
 }
 
-/* The holder and a member without Raft's leader would refuse the command, so neither counts. */
+/* The holder and a member without Raft's leader would refuse the command, so neither counts.
+ * Nor does a member that could get no lease. */
 static bool
 is_better_one_here(const struct core *core, uint32_t timeline)
 {
@@ -55,7 +56,8 @@ is_better_one_here(const struct core *core, uint32_t timeline)
     const size_t n = candidates_list_successors(core, list);
 
     for (const struct candidate *c = list; c < list + n; c++) {
-        if (c->unfit == NULL && !candidate_misses_leader(core, c)) {
+        if (c->unfit == NULL && !candidate_misses_leader(core, c) &&
+            !candidate_misses_majority(core, c)) {
             return timeline < core->state.timeline;
         }
     }

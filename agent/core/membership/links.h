@@ -22,6 +22,16 @@ uint64_t links_of(const struct core *core, const struct status *status);
 /* The sender of `status` says that it does not hear this voter. */
 bool links_is_deaf(const struct core *core, const struct status *status);
 
+/* The voters that the sender of `status` may have links with: all, unless it says otherwise. */
+uint64_t links_possible(const struct core *core, const struct status *status);
+
+/* False only if both senders vote, and `listener` says that it does not hear `speaker`. */
+bool
+links_hears(const struct core *core, const struct status *listener, const struct status *speaker);
+
+/* The same in both directions. */
+bool links_connect(const struct core *core, const struct status *a, const struct status *b);
+
 /* This member has long not heard that voter, and another one hears it. */
 bool links_is_only_heard_by_others(const struct core *core, uint64_t id);
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/core/health/rules_room.h"
+#include "agent/core/membership/links.h"
 #include "agent/core/replication/max_lag.h"
 #include "agent/core/replication/rejoin.h"
 #include "agent/core/replication/rules_slots.h"
@@ -84,6 +85,7 @@ list_members(const struct core *core, struct candidate out[HA_MEMBER_SLOTS], boo
             continue;
         }
         c->member = m;
+        c->lacks_route = false;
         c->is_listed = admission_wants_voter(&core->state, m->address);
         if (m->id == core->durable.id) {
             c->status = &core->status;
@@ -147,6 +149,12 @@ candidate_misses_leader(const struct core *core, const struct candidate *c)
 }
 
 bool
+candidate_misses_majority(const struct core *core, const struct candidate *c)
+{
+    return c->is_fresh && sync_size(links_possible(core, c->status)) < core_majority(core);
+}
+
+bool
 candidate_can_send(const struct core *core, const struct candidate *c)
 {
     const struct pg_facts *pg = c->is_fresh ? &c->status->pg : NULL;
@@ -190,6 +198,13 @@ candidate_why_not_close(const struct core *core,
     }
     if (damage_bars_switchover(core, c->status)) {
         return "its data is damaged, so a switchover to it needs --force";
+    }
+    if (candidate_misses_majority(core, c)) {
+        return CANDIDATE_MISSES_MAJORITY;
+    }
+    /* The old primary waits for this standby's report of the last record. */
+    if (holder != NULL && holder->is_fresh && !links_hears(core, holder->status, c->status)) {
+        return "its agent cannot reach the agent of the primary";
     }
     const bool is_close =
         holder != NULL && holder->is_fresh &&
@@ -300,6 +315,8 @@ enum criterion {
     BY_ADDRESS = 0, /* ends each order, so that no two members tie */
     BY_LISTED,      /* a member that is about to be removed would have to hand over again */
     BY_REQUIRED,    /* HA_FAILOVER=declared appoints only the declared primary */
+    BY_LINKS,       /* it reaches the members that its lease and its commits need */
+    BY_SUPPLY,      /* it has the most WAL, or a route to a member that has */
     BY_ATTEMPTS,    /* what kept a member from opening its reign may do so again */
     BY_CLOSE,       /* a switchover to this standby can begin now */
     BY_SOUND,       /* no damage is known in its data; its WAL is as good as any */
@@ -307,8 +324,10 @@ enum criterion {
     BY_SLOTS,       /* no later switchover brings a lost slot back */
     BY_FILES,       /* the same, and also those that the primary lacks */
     BY_BACKLOG,     /* fetching the last records is faster than replaying a backlog */
+    BY_LEADER,      /* its majority would learn of its reign from Raft's present leader */
     BY_DATA,        /* the timeline of its data, also while its server is stopped */
     BY_WAL,
+    BY_MILE,      /* it reaches the old primary's agent, which may have more WAL */
     BY_HEALTH,    /* such as a disk that is nearly full, or what only a later version knows */
     BY_REACHABLE, /* standbys could stream from it when it was last the primary */
     BY_DECLARED,
@@ -317,7 +336,7 @@ enum criterion {
     BY_UPDATED, /* a rolling update will not stop this member again */
 };
 
-#define CRITERIA_MAX 13
+#define CRITERIA_MAX 17
 #define STARTED_TOGETHER_MS 3000
 #define UPDATE_MS 600000 /* from one member's start to the next member's stop */
 
@@ -326,10 +345,11 @@ enum criterion {
 static const uint8_t ORDERS[][CRITERIA_MAX] = {
     [OCCASION_MOST_WAL]   = {BY_WAL, BY_SOUND, BY_HEALTH, BY_REACHABLE, BY_FILES, BY_DECLARED,
                              BY_PRIORITY, BY_ROOM},
-    [OCCASION_FAILOVER]   = {BY_LISTED, BY_REQUIRED, BY_ATTEMPTS, BY_SOUND, BY_FILES, BY_BACKLOG,
-                             BY_WAL, BY_HEALTH, BY_REACHABLE, BY_DECLARED, BY_PRIORITY, BY_ROOM},
-    [OCCASION_SWITCHOVER] = {BY_CLOSE, BY_LISTED, BY_SOUND, BY_OWN_FILES, BY_SLOTS, BY_REACHABLE,
-                             BY_DECLARED, BY_FILES, BY_PRIORITY, BY_UPDATED, BY_WAL},
+    [OCCASION_FAILOVER]   = {BY_LISTED, BY_REQUIRED, BY_LINKS, BY_SUPPLY, BY_ATTEMPTS, BY_SOUND,
+                             BY_FILES, BY_BACKLOG, BY_LEADER, BY_WAL, BY_MILE, BY_HEALTH,
+                             BY_REACHABLE, BY_DECLARED, BY_PRIORITY, BY_ROOM},
+    [OCCASION_SWITCHOVER] = {BY_CLOSE, BY_LISTED, BY_LINKS, BY_SOUND, BY_OWN_FILES, BY_SLOTS,
+                             BY_REACHABLE, BY_DECLARED, BY_FILES, BY_PRIORITY, BY_UPDATED, BY_WAL},
     [OCCASION_READER]     = {BY_WAL, BY_SOUND},
     [OCCASION_ANY_DATA]   = {BY_DATA, BY_LISTED, BY_WAL, BY_SOUND, BY_DECLARED, BY_PRIORITY},
 };
@@ -339,7 +359,10 @@ struct ranking {
     const struct core *core;
     const struct candidate *holder; /* or NULL */
     enum occasion occasion;
-    bool is_updating; /* the holder stops, and a standby is updated already */
+    bool is_updating;   /* the holder stops, and a standby is updated already */
+    uint64_t staying;   /* the voters without a holder that is gone or stops; bit i = members[i] */
+    uint64_t databases; /* those of them that can confirm commits */
+    uint64_t informed;  /* the voters that have a link with Raft's leader */
 };
 
 /* No agent is told of an update, and a rotation changes no version. So a member counts as updated
@@ -350,6 +373,21 @@ is_updated(const struct candidate *holder, const struct candidate *c)
     return holder != NULL && holder->is_fresh && holder->status->is_stopping && c->is_fresh &&
            c->status->uptime_ms < UPDATE_MS &&
            c->status->uptime_ms + STARTED_TOGETHER_MS < holder->status->uptime_ms;
+}
+
+/* A link with a lost holder stays in the reports for a moment, and a holder that stops takes its
+ * link with it. So those links do not count here. */
+static int64_t
+score_links(const struct ranking *r, const struct candidate *c)
+{
+    const struct state *s = &r->core->state;
+    const uint64_t linked = links_possible(r->core, c->status);
+    const uint64_t standbys = linked & r->databases & ~sync_bit(s, c->member->id);
+
+    if (sync_size(linked & r->staying) < core_majority(r->core)) {
+        return candidate_misses_majority(r->core, c) ? 0 : 1;
+    }
+    return sync_needs_standby(s) && sync_size(standbys) < sync_count_wanted(s) ? 2 : 3;
 }
 
 /* The higher, the better. */
@@ -365,6 +403,16 @@ score(const struct ranking *r, enum criterion by, const struct candidate *c)
         return c->is_listed;
     case BY_REQUIRED:
         return is_declared && s->declaration.failover == FAILOVER_DECLARED;
+    case BY_LINKS:
+        return score_links(r, c);
+    case BY_SUPPLY:
+        return !c->lacks_route;
+    case BY_LEADER:
+        return sync_size(links_possible(r->core, c->status) & r->staying & r->informed) >=
+               core_majority(r->core);
+    case BY_MILE:
+        return r->holder == NULL || !r->holder->is_fresh ||
+               links_connect(r->core, r->holder->status, c->status);
     case BY_ATTEMPTS:
         return -(int64_t)count_attempts(s, c);
     case BY_CLOSE:
@@ -439,8 +487,20 @@ is_eligible(const struct ranking *r, const struct candidate *c)
 static struct ranking
 ranking_for(const struct core *core, const struct candidate *list, size_t n, enum occasion occasion)
 {
-    struct ranking r = {core, candidate_find(list, n, core->state.holder), occasion, false};
+    const struct state *s = &core->state;
+    const struct candidate *leader = candidate_find(list, n, core->raft.leader);
+    struct ranking r = {
+        .core = core, .holder = candidate_find(list, n, s->holder), .occasion = occasion};
 
+    for (const struct candidate *c = list; c < list + n; c++) {
+        if (member_votes(c->member) &&
+            (c != r.holder || (c->is_fresh && !c->status->is_stopping))) {
+            r.staying |= sync_bit(s, c->member->id);
+            r.databases |= c->member->kind == MEMBER_DATABASE ? sync_bit(s, c->member->id) : 0;
+        }
+    }
+    r.informed =
+        leader != NULL && leader->is_fresh ? links_possible(core, leader->status) : UINT64_MAX;
     for (size_t i = 0; i < n && occasion == OCCASION_SWITCHOVER; i++) {
         r.is_updating |= is_eligible(&r, &list[i]) && is_updated(r.holder, &list[i]);
     }
@@ -482,7 +542,7 @@ candidate_first_past(const struct core *core,
 
     for (const struct candidate *c = list; c < list + n; c++) {
         if (c->unfit == NULL && c != r.holder && c->status->pg.replay_lsn > last_lsn &&
-            (best == NULL || goes_before(&r, c, best))) {
+            !candidate_misses_majority(core, c) && (best == NULL || goes_before(&r, c, best))) {
             best = c;
         }
     }

@@ -13,6 +13,7 @@ struct candidate {
     bool is_fresh;
     bool is_listed;    /* the declaration names it as a voter: it is not on its way out */
     bool is_behind;    /* it would be fit, but is on a recorded timeline before the newest */
+    bool lacks_route;  /* to the most WAL; false until route_mark() has looked */
     const char *unfit; /* why it cannot be appointed, or NULL */
     uint8_t lack;      /* enum lack */
 };
@@ -102,6 +103,10 @@ bool candidate_has_more(const struct pg_facts *a, const struct pg_facts *b);
 bool candidate_misses_leader(const struct core *core, const struct candidate *c);
 #define CANDIDATE_MISSES_LEADER                                                                    \
     "it cannot reach the agent that coordinates the cluster (the Raft leader)"
+
+/* Its own status shows too few links for a first lease, so it would not even ask for one. */
+bool candidate_misses_majority(const struct core *core, const struct candidate *c);
+#define CANDIDATE_MISSES_MAJORITY "it cannot reach a majority of the members"
 
 /* A standby that answers, runs, and has WAL of the newest recorded timeline to send. */
 bool candidate_can_send(const struct core *core, const struct candidate *c);

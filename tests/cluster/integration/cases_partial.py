@@ -192,6 +192,27 @@ def a_primary_with_a_closed_port_gives_way_and_loses_nothing(run):
 
 
 @scenario
+def in_a_ring_of_five_the_first_successor_takes_over(run):
+    """Only the primary's neighbours have its last rows, and neither reaches a majority."""
+    lab = run.cluster(nodes=5, failover="auto", env={"HA_SYNC": "quorum"})
+    ring = lab.nodes
+    primary = lab.primary()
+    for i, n in enumerate(ring):
+        lab.cut(n, [ring[(i + 2) % 5]])
+    wait_for("a leader beside the primary", lambda: raft_leader(lab) in (ring[1], ring[4]), 60)
+    primary.sql("CREATE TABLE t AS SELECT generate_series(1, 50000)", seconds=60)
+    reign = primary.status()["reign"]["reign"]
+    primary.power_off()
+    new = lab.wait_successor(primary)
+    check(new in ring[2:4] and new.status()["reign"]["reign"] == reign + 1,
+          "a member without a majority was appointed")
+    check(new.sql("SELECT count(*) FROM t") == "50000", "rows are lost")
+    mend(lab)
+    primary.start()
+    wait_settled(lab)
+
+
+@scenario
 def a_successor_with_a_closed_port_gives_the_role_back(run):
     lab = run.cluster(failover="auto", env={"HA_SYNC": "quorum", "HA_SICK_MS": "3000"})
     n1, n2, n3 = lab.nodes

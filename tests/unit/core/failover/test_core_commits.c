@@ -661,20 +661,25 @@ a_standby_that_confirms_nothing_counts_as_away(void **unused)
     }
 }
 
-/* In a ring of five without its primary, only the two in the middle reach a majority. */
+/* It loses all links but one at the moment of its appointment. */
 static void
 a_member_that_gets_no_lease_is_replaced(void **unused)
 {
     (void)unused;
     begin(5, 0, SYNC_OFF, 0);
-    for (unsigned i = 0; i < 5; i++) {
-        lab.sim->cut[i][(i + 2) % 5] = lab.sim->cut[(i + 2) % 5][i] = 1;
-    }
     lab.nodes[0].pg.sync.is_closed = true;
     lab_run(&lab, 5000);
     lab_power_off(&lab, 0);
+    for (unsigned ms = 0; lab.nodes[1].core.state.reign == 1; ms++) {
+        assert_in_range(ms, 0, LONG_MS);
+        lab_run(&lab, 1);
+    }
+    assert_true(core_is_holder(&lab.nodes[1].core));
+    for (int i = 2, kept = lab_leader(&lab) == 1 ? 2 : lab_leader(&lab); i < 5; i++) {
+        lab.sim->cut[1][i] = lab.sim->cut[i][1] = i != kept;
+    }
     (void)run_until_successor();
-    assert_in_range(lab_primary(&lab), 2, 3);
+    assert_in_range(lab_primary(&lab), 2, 4);
     assert_true(lab.nodes[2].core.state.reign > 2);
 }
 
