@@ -38,7 +38,7 @@ static const struct {
 };
 
 struct pg_statistics {
-    bool has_crashed; /* and no round has been completed since */
+    bool lacks_counters; /* after a crash or an upgrade, until a round is complete */
     bool is_done;
     uint64_t round_at_ms; /* 0 = this server has not been seen as a primary yet */
     unsigned n_retries;
@@ -94,7 +94,7 @@ end_round(struct postgres *pg, bool is_complete)
 
     close_round(s);
     s->is_done = is_complete;
-    s->has_crashed &= !is_complete;
+    s->lacks_counters &= !is_complete;
     s->round_at_ms = uv_now(pg->config.loop) + ((uint64_t)RETRY_MS << s->n_retries);
     s->n_retries += s->n_retries < DOUBLINGS_MAX;
     if (is_complete) {
@@ -278,7 +278,7 @@ pg_statistics_on_look(struct postgres *pg)
     }
     /* A server on the first timeline has never been promoted. */
     if (s->is_done || pg->facts.run != PG_RUN_UP || pg->facts.is_in_recovery ||
-        pg->look.is_refused || (pg->facts.timeline <= 1 && !s->has_crashed)) {
+        pg->look.is_refused || (pg->facts.timeline <= 1 && !s->lacks_counters)) {
         return;
     }
     if (s->round_at_ms == 0) {
@@ -297,7 +297,14 @@ pg_statistics_start(struct postgres *pg)
     struct pg_statistics *s = pg->statistics;
 
     pg_statistics_stop(pg);
-    *s = (struct pg_statistics){.has_crashed = s->has_crashed || !pg->facts.is_shut_down};
+    *s = (struct pg_statistics){.lacks_counters = s->lacks_counters || !pg->facts.is_shut_down};
+}
+
+void
+pg_statistics_on_upgraded(struct postgres *pg)
+{
+    pg_statistics_stop(pg);
+    *pg->statistics = (struct pg_statistics){.lacks_counters = true};
 }
 
 void

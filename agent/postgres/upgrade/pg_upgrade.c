@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/postgres/access/pg_hba.h"
+#include "agent/postgres/catalog/pg_statistics.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/datadir/pg_data.h"
 #include "agent/postgres/datadir/upgrade_dirs.h"
@@ -294,6 +295,9 @@ on_done(struct postgres *pg, int rc, const char *text)
     (void)rc;
     (void)text;
     pg_hba_set_installer(pg, "");
+    if (u->order.job == JOB_TEND) {
+        pg_statistics_on_upgraded(pg);
+    }
     /* Data of another version are for the agent that starts next. */
     if (u->changes_data && pg->tool.child == NULL && (major == 0 || major == pg->paths.major)) {
         pg_data_look(pg, tell);

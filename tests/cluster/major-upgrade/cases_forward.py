@@ -29,7 +29,9 @@ def three_members_are_upgraded_under_a_writer(run):
     told."""
     lab = up.cluster(run, failover="auto")
     n1, n2, _ = lab.nodes
-    n1.sql("ALTER SYSTEM SET work_mem = '7MB'")
+    n1.sql("ALTER SYSTEM SET work_mem = '7MB'", "CREATE TABLE documents (body text)",
+           "ALTER TABLE documents ALTER body SET STORAGE EXTERNAL",
+           "INSERT INTO documents SELECT repeat('x', 100000) FROM generate_series(1, 20)")
     sums, sysid = up.checksums(n1), n1.status()["sysid"]
     writers = run.writers(lab, threads=2)
 
@@ -47,6 +49,9 @@ def three_members_are_upgraded_under_a_writer(run):
     check(n1.sql("SHOW ha_fence.lease_file").endswith("/lease"), "the new server has no fence")
     check(n1.sql("SELECT count(*) FROM pg_stats WHERE tablename = 'item'", database="shop") == "4",
           "there are no statistics")
+    wait_for("a TOAST table, which has lost its counters, to be vacuumed", lambda: n1.sql(
+        "SELECT pg_stat_get_vacuum_count(reltoastrelid) FROM pg_class"
+        " WHERE relname = 'documents'") == "1", 60)
     replaced_one_at_a_time(lab)
 
     says(upgrade(lab, "--undo", status=4), "can no longer be undone")
