@@ -63,8 +63,7 @@ with_line() {
     echo "${place:+$place: }$1"
 }
 
-tell() { printf '%s
-' "$*"; }
+tell() { printf '%s\n' "$*"; }
 
 # All faults are reported, and then the program ends.
 n_faults=0
