@@ -8,9 +8,6 @@
 #include "tools/hactl/app/app.h"
 #include "tools/hactl/verbs.h"
 
-/* The session of a command whose machine is lost gives its lock up within half a minute. */
-static const char KEEPALIVES_SQL[] =
-    "SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 4";
 static const char LOCK_SQL[] =
     UNNAMED("SELECT format('another hactl app command is already working on %s', $1::text)"
             " WHERE NOT pg_try_advisory_lock(hashtext('hactl app'), hashtext($1))");
@@ -76,7 +73,6 @@ begin(struct app *app, const json_t *picture, action_fn action)
     }
     if (action != app_psql) {
         app->control = sql_open(&app->primary, "postgres");
-        sql_run(&app->control, SQL(KEEPALIVES_SQL));
     }
     if (!takes_any_name && action != app_dump) {
         sql_refuse(&app->control, SQL(LOCK_SQL, name));
