@@ -4,7 +4,7 @@ site_description: High availability for PostgreSQL on Docker Swarm
 site_dir: build-manual
 strict: true
 use_directory_urls: false # links must also work in a folder on a disk
-hooks: [tools/dev/manual/hooks.py]
+hooks: [dev/manual/hooks.py]
 
 theme:
   name: material

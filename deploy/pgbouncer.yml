@@ -8,7 +8,7 @@ services:
     # The gateways use these names to forward cancel requests to each other.
     hostname: "pgbouncer-{{.Task.Slot}}"
     environment:
-      # tools/dev/variables makes this from agent/config/variables.def.
+      # dev/variables makes this from agent/config/variables.def.
       PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}
       REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
       READER_IPS: ${READER_IPS:-}

@@ -12,7 +12,7 @@ services:
     image: ${HAWSER_DATABASE_IMAGE:-hawser-database}
     hostname: "{{.Node.Hostname}}"
     environment:
-      # tools/dev/variables makes this from agent/config/variables.def.
+      # dev/variables makes this from agent/config/variables.def.
       STACK: ${STACK:-}
       HA_SCOPE: ${HA_SCOPE:-}
       PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}
@@ -175,7 +175,7 @@ services:
   pgpool:
     image: ${HAWSER_PGPOOL_IMAGE:-hawser-pgpool}
     environment:
-      # tools/dev/variables makes this from agent/config/variables.def.
+      # dev/variables makes this from agent/config/variables.def.
       PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}
       REPLICAS_IP: ${MEMBERS_REPLICAS_IP:-}
       READER_IPS: ${READER_IPS:-}

@@ -8,7 +8,7 @@ services:
     image: ${HAWSER_DATABASE_IMAGE:-hawser-database}
     hostname: "{{.Node.Hostname}}"
     environment:
-      # tools/dev/variables makes this from agent/config/variables.def.
+      # dev/variables makes this from agent/config/variables.def.
       STACK: ${STACK:-}
       HA_SCOPE: ${HA_SCOPE:-}
       PRIMARY_IP: ${MEMBERS_PRIMARY_IP:?deploy/hawser sets it}

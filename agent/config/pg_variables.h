@@ -1,7 +1,7 @@
 /*
  * pg_variables.h - the variables that reach agent/postgres as they were read, also while it runs.
  *
- * tools/dev/variables makes this from the rows of variables.def that have POSTGRES().
+ * dev/variables makes this from the rows of variables.def that have POSTGRES().
  */
 #ifndef HA_CONFIG_PG_VARIABLES_H
 #define HA_CONFIG_PG_VARIABLES_H

@@ -87,7 +87,7 @@ struct config_variable {
     unsigned gateways; /* enum config_to: which of them read it */
     struct variable_field gateway_field;
 
-    /* For tools/dev/variables: */
+    /* For dev/variables: */
     bool is_shown;       /* hawser.env has it without a # */
     unsigned to;         /* enum config_to */
     const char *preset;  /* what the stack gives where hawser.env does not set it */

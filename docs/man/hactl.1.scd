@@ -41,7 +41,7 @@ example in a script, *hactl* does not ask.
 
 # COMMANDS
 
-; tools/dev/reference-pages --write makes this section and the next one.
+; dev/reference-pages --write makes this section and the next one.
 
 ## Inspect the cluster
 

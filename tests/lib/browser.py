@@ -12,7 +12,7 @@ import signal
 import subprocess
 import tempfile
 
-import harness  # noqa: F401 - it puts tools/lab on the path
+import harness  # noqa: F401 - it puts dev/lab on the path
 import lab as labs
 
 ANSWER_S = 60

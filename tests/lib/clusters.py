@@ -1,4 +1,4 @@
-"""What scenarios on real nodes get: clusters of real agents and PostgreSQL (tools/lab/lab.py).
+"""What scenarios on real nodes get: clusters of real agents and PostgreSQL (dev/lab/lab.py).
 
 Each scenario has a cluster of its own, which is taken down afterwards. The logs of one that failed
 stay, and the output names them.

@@ -164,7 +164,7 @@ BREAKS_IN_CI = {
     "ui": ["never-stale"],
 }
 
-# The suites that tools/dev/suites.py marks run in a Debian 13, except for these files, whose tests
+# The suites that dev/suites.py marks run in a Debian 13, except for these files, whose tests
 # need this machine's git or micromamba.
 FILES_ON_THIS_MACHINE = {"cases_source", "cases_s3"}
 # Tests of other suites that run in the Debian 13.

@@ -15,7 +15,7 @@ import signal
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, f"{ROOT}/tools/lab")
+sys.path.insert(0, f"{ROOT}/dev/lab")
 from waiting import LabError, let_pass, stretch, wait_for  # noqa: E402,F401
 
 SCENARIOS = []

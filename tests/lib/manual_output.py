@@ -7,7 +7,7 @@ A page marks an output block with a comment on the line before it:
 
 The test that runs the command passes the real output to check_output(). Every line of the block
 must be a line of the real output, so a page may leave lines out and write "..." in their place.
-Numbers, units and the widths of columns may differ. tools/dev/refresh-manual rewrites the blocks
+Numbers, units and the widths of columns may differ. dev/refresh-manual rewrites the blocks
 that no longer match.
 """
 import pathlib
@@ -59,7 +59,7 @@ def check_output(run, name, output):
     if block[2].strip(". \n") and not missing:
         return
     check(run.writes_output, f"{path.relative_to(ROOT)}: the output block {name} is empty or "
-          f"outdated; run tools/dev/refresh-manual. Lines that were not printed: {missing}\n"
+          f"outdated; run dev/refresh-manual. Lines that were not printed: {missing}\n"
           f"The real output:\n{output}")
     page = block.string
     path.write_text(page[:block.start(2)] + as_displayed(output) + page[block.end(2):])

@@ -57,7 +57,7 @@ def run_counting(record_property, *command, is_idle=False, **more):
 
 
 def build_when_idle(variant, *targets):
-    status, said = run([sys.executable, "tools/dev/builds.py", variant, *targets], is_idle=True)
+    status, said = run([sys.executable, "dev/builds.py", variant, *targets], is_idle=True)
     check(status == 0, f"{variant} does not compile: {said[-3000:]}")
 
 

@@ -1,5 +1,5 @@
 /*
- * hactl help and --help, from verbs.def and the table of options. tools/dev/reference-pages reads
+ * hactl help and --help, from verbs.def and the table of options. dev/reference-pages reads
  * this output.
  */
 #include <string.h>

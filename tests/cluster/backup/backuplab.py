@@ -18,7 +18,7 @@ case "$*" in *backup:local*)
 esac
 exec -a pgbackrest {real} "$@"
 """
-TRIXIE_PGBACKREST = "/opt/trixie/pgbackrest"  # tools/dev/debian13.py
+TRIXIE_PGBACKREST = "/opt/trixie/pgbackrest"  # dev/debian13.py
 HOOK = """#!/bin/sh
 case $1 in backup_*) {{ cat; echo; }} >>{dir}/events; esac
 """

@@ -28,7 +28,7 @@ def fetch_drivers(place):
     """Debian's node-pg cannot be installed beside another maker's Node.js, so it is unpacked."""
     if not (shutil.which("node") and shutil.which("javac") and os.path.exists(JAR)) or labs.run(
             PYTHON, "-c", "import psycopg, psycopg2", check=False).returncode != 0:
-        raise Missing("the drivers are not installed: tools/dev/install-packages wide")
+        raise Missing("the drivers are not installed: dev/install-packages wide")
     os.mkdir(place)
     download = ("apt-get", "download", "-o", "Acquire::Retries=3", "node-pg", "node-split2",
                 "node-xtend")

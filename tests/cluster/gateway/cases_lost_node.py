@@ -8,7 +8,7 @@ import lost_node
 
 def shared(run):
     if labs.run("/usr/bin/python3", "-c", "import django, psycopg2", check=False).returncode != 0:
-        raise Missing("Django is not installed: tools/dev/install-packages wide")
+        raise Missing("Django is not installed: dev/install-packages wide")
     lab = SHARED["lab"] = new_lab(run, gateways=2, failover="auto", env={"HA_BOOT_GRACE_MS": "0"})
     lab.is_kept = False
     lost_node.prepare(lab)

@@ -17,7 +17,7 @@ from harness import Missing, check
 import pages
 from polling import socket_in
 
-FETCHED = f"{CACHE}/applications"  # by tools/dev/applications.py
+FETCHED = f"{CACHE}/applications"  # by dev/applications.py
 NODE_LIBRARIES = ("postgres-3", "postgres-4", "knex", "graphile", "pg-guide", "pg-bare")
 TWELVE = ("gitea", "miniflux", "exporter", "rails", "hikari", "asyncpg", *NODE_LIBRARIES)
 JARS = [f"/usr/share/java/{name}.jar" for name in ("postgresql", "HikariCP", "slf4j-api")]
@@ -51,8 +51,8 @@ def unpack_servers(place):
     """Their packages would start them."""
     if not (os.path.exists(f"{FETCHED}/complete") and all(map(os.path.exists, JARS))
             and shutil.which("ruby")):
-        raise Missing("it needs Debian 13, tools/dev/install-packages full, and "
-                      "tools/dev/applications.py")
+        raise Missing("it needs Debian 13, dev/install-packages full, and "
+                      "dev/applications.py")
     os.mkdir(place)
     labs.run("apt-get", "download", "-o", "Acquire::Retries=3", "miniflux",
              "prometheus-postgres-exporter", cwd=place, timeout=300)

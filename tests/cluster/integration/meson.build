@@ -15,7 +15,7 @@ integration_tests = {
 }
 integration_env = environment({'CMOCKA_MESSAGE_OUTPUT': 'TAP', 'HAGUARD': haguard.full_path(),
   'HABACKUP': habackup.full_path(),
-  'AS_SHIPPED': meson.project_source_root() / 'tools/lab/as-shipped'})
+  'AS_SHIPPED': meson.project_source_root() / 'dev/lab/as-shipped'})
 integration_depends = [haguard, habackup]
 foreach major, module : ha_fence_modules
   # The newest server that is here, as an agent finds it.

@@ -31,7 +31,7 @@
 
 #define A "127.0.0.11"
 #define B "127.0.0.12"
-#define SHUTDOWN 0x8004587DUL /* as in tools/lab/disks.py */
+#define SHUTDOWN 0x8004587DUL /* as in dev/lab/disks.py */
 #define WITHOUT_LOG_FLUSH 2
 #define LOOP_MAJOR 7
 #define FILES_A_STEP 500 /* of a tree that is removed */

@@ -8,7 +8,7 @@ import harness
 from clusters import labs
 from harness import check
 
-sys.path.insert(0, f"{harness.ROOT}/tools/dev")
+sys.path.insert(0, f"{harness.ROOT}/dev")
 import builds  # noqa: E402
 
 LEVEL = int(re.search(r"#define LEVEL_CURRENT (\d+)",

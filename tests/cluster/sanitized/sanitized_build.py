@@ -27,7 +27,7 @@ REPORT_CHARACTERS = 6000
 def make():
     if not shutil.which("clang"):
         raise Missing("clang is not installed")
-    labs.run("nice", sys.executable, "-B", f"{ROOT}/tools/dev/builds.py", VARIANT)
+    labs.run("nice", sys.executable, "-B", f"{ROOT}/dev/builds.py", VARIANT)
     (VIEW / "tools/hactl").mkdir(parents=True, exist_ok=True)
     links = {name: FOLDER / name for name in ("agent", "fence", *(
         f"tools/{tool.name}" for tool in (FOLDER / "tools").iterdir() if tool.name != "hactl"))}

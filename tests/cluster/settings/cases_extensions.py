@@ -19,7 +19,7 @@ def is_installed(name):
 def pgaudit_and_pg_stat_statements_see_only_the_clients(run):
     """A missing file shows that the agents have asked their longest questions."""
     if not is_installed("pgaudit"):
-        raise Missing("the extension pgaudit: tools/dev/install-packages full")
+        raise Missing("the extension pgaudit: dev/install-packages full")
     lab = run.cluster(env={"POSTGRESQL_CONF": "shared_preload_libraries=pg_stat_statements,pgaudit"
                                               "|pgaudit.log=all"})
     primary = lab.primary()
@@ -44,7 +44,7 @@ def common_extensions_work_after_a_failover(run):
     names = ["pg_cron", "pg_partman", "pg_repack", "postgis", "pgaudit"]
     names += ["vector"] * (labs.PG_MAJOR >= 17)
     if not all(map(is_installed, names)):
-        raise Missing(f"the extensions {names}: tools/dev/install-packages full")
+        raise Missing(f"the extensions {names}: dev/install-packages full")
     lab = run.cluster(failover="auto", env={"HA_BOOT_GRACE_MS": "2000"})
     run.hactl("settings", "set", f"shared_preload_libraries={PRELOADED}",
               "pg_partman_bgw.dbname=postgres", "pg_partman_bgw.role=postgres",

@@ -17,7 +17,7 @@ from harness import ROOM, Missing, Skip, check
 
 HERE = "tests/platform/arm64"
 PACKAGES = "gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user"
-ENVIRONMENT = {"PYTHONPATH": "tests/lib:tools/lab", "PYTHONDONTWRITEBYTECODE": "1",
+ENVIRONMENT = {"PYTHONPATH": "tests/lib:dev/lab", "PYTHONDONTWRITEBYTECODE": "1",
                "HAWSER_ROOM": ROOM, **builds.CCACHE}
 
 
@@ -32,7 +32,7 @@ def require_private_binfmt_table():
 
 def install_packages():
     try:
-        debian13.change("tools/dev/install-packages default\n"
+        debian13.change("dev/install-packages default\n"
                         f"apt-get install -qq --no-install-recommends {PACKAGES}")
     except subprocess.CalledProcessError as error:
         raise Missing(f"the Debian 13 could not install {PACKAGES}") from error
@@ -52,7 +52,7 @@ def test_an_arm64_cluster_accepts_logins_and_fails_over():
         raise Skip("this machine is arm64, so all other tests run there without emulation")
     require_private_binfmt_table()
     install_packages()
-    status, said = run_in_debian_13("python3", "tools/dev/builds.py", "build", "tests/lib/writer",
+    status, said = run_in_debian_13("python3", "dev/builds.py", "build", "tests/lib/writer",
                                     "tests/lib/traffic")
     check(status == 0, f"the clients do not compile: {said[-3000:]}")
     status, said = run_in_debian_13(f"{HERE}/with-arm64", "python3", f"{HERE}/arm64_cluster.py")

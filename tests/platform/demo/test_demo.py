@@ -24,7 +24,7 @@ ln -s /nowhere /etc/rc2.d/S01pgpool2
 }
 MACHINE = """mount --bind "$1/etc" /etc
 mount -t overlay -o "lowerdir=/usr/sbin,upperdir=$1/sbin,workdir=$1/work" overlay /usr/sbin
-PATH=$1/bin:/usr/bin exec tools/dev/install-packages $2"""
+PATH=$1/bin:/usr/bin exec dev/install-packages $2"""
 
 
 @pytest.fixture

@@ -21,7 +21,7 @@ umount /sys/fs/cgroup
 def missing_with(group, folder):
     """What engines.missing() says where /sys/fs/cgroup shows that group of version 2."""
     done = labs.run("unshare", "--mount", "bash", "-ec", SHOW_GROUP, "bash", str(folder),
-                    f"hw{os.getpid()}", group, sys.executable, cwd=f"{ROOT}/tools/lab", check=False)
+                    f"hw{os.getpid()}", group, sys.executable, cwd=f"{ROOT}/dev/lab", check=False)
     if done.returncode == 77:
         raise Skip("the kernel has no cgroup v2")
     assert done.returncode == 0, done.stderr

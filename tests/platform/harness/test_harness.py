@@ -64,7 +64,7 @@ def never_ends(run):
 
 @pytest.fixture
 def copy(tmp_path):
-    for name in ("tools/dev", "tools/lab", "tests/lib", "deploy"):
+    for name in ("dev", "dev/lab", "tests/lib", "deploy"):
         shutil.copytree(f"{ROOT}/{name}", tmp_path / name)
     for name in ("test", "pytest.ini", "packages.txt", "tests/conftest.py"):
         shutil.copy(f"{ROOT}/{name}", tmp_path / name)
@@ -173,8 +173,8 @@ def test_a_second_run_in_a_checkout_waits_for_the_first(copy):
 @pytest.mark.parametrize("without, lack", [("--reuid=65534", "need root"),
                                            ("--bounding-set=-sys_admin", "allows none")])
 def test_a_machine_that_cannot_run_clusters_hears_one_sentence(place, without, lack):
-    shutil.copytree(f"{ROOT}/tools/dev", f"{place.dir}/tools/dev")  # where anybody can read it
-    done = labs.run("setpriv", without, sys.executable, "-B", f"{place.dir}/tools/dev/run_tests.py",
+    shutil.copytree(f"{ROOT}/dev", f"{place.dir}/dev")  # where anybody can read it
+    done = labs.run("setpriv", without, sys.executable, "-B", f"{place.dir}/dev/run_tests.py",
                     check=False)
     assert done.returncode == 1 and lack in done.stderr and done.stderr.count("\n") == 1
 

@@ -1,4 +1,4 @@
-"""Waiting for conditions: tools/lab/waiting.py."""
+"""Waiting for conditions: dev/lab/waiting.py."""
 import unittest
 from unittest import mock
 

@@ -3,7 +3,7 @@
 Goal:   the images are small; they build on other bases, with extensions and for arm64; each forms a
         cluster and keeps its data; another C library is reported, and the reported command helps.
 Method: a real engine builds, and a second one in namespaces runs deploy/compose.yml
-        (tools/lab/engines.py). No registry is reached, so the images of others are stand-ins
+        (dev/lab/engines.py). No registry is reached, so the images of others are stand-ins
         from Debian's packages.
 """
 import pytest

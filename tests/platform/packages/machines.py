@@ -1,4 +1,4 @@
-"""Machines with systemd as PID 1, on the switch of tools/lab/lab.py.
+"""Machines with systemd as PID 1, on the switch of dev/lab/lab.py.
 
 Each is a container of systemd-nspawn on an overlay of one Debian root, so its disk outlasts a
 power cut. That root has what the packages depend on, and nothing of Hawser: the machines reach no
@@ -62,7 +62,7 @@ def make_root(packages):
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not os.path.exists(root):
             part = f"{root}.part"
-            labs.run(f"{ROOT}/tools/lab/base-image", suite, base, timeout=900)
+            labs.run(f"{ROOT}/dev/lab/base-image", suite, base, timeout=900)
             shutil.rmtree(part, ignore_errors=True)
             os.mkdir(part, 0o755)
             labs.run("tar", "-C", part, "--numeric-owner", "-xf", base)

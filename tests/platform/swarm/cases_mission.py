@@ -215,7 +215,7 @@ def an_agent_may_do_what_the_tests_let_it(stack, note, _is_full):
     agent = status_of(guardian)["PPid"][0]  # the health check is named haagent, too
     with open(f"/proc/{agent}/status", encoding="ascii") as f:
         has = agent_rights(f.read())
-    lab = agent_rights(labs.run(f"{stacks.ROOT}/tools/lab/as-shipped", "database", "cat",
+    lab = agent_rights(labs.run(f"{stacks.ROOT}/dev/lab/as-shipped", "database", "cat",
                                 "/proc/self/status").stdout)
     check(has == lab, f"the container's agent has {has}, the lab's {lab}")
     kind = stack.in_container(node, "stat", "-f", "-c", "%T", "/run/hawser").stdout.strip()

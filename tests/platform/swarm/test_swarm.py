@@ -5,7 +5,7 @@ the images, that deployment, a switchover and a failure are typed from docs/inst
 (pages.py).
 
 Goal:   what the user was promised holds on a Swarm, with all of Swarm's own habits.
-Method: the engines run in namespaces of their own (tools/lab/engines.py); both images are built by
+Method: the engines run in namespaces of their own (dev/lab/engines.py); both images are built by
         `docker build` and deployed by deploy/hawser. Writers ask every server all the time and
         record who acknowledged on which timeline. --keep leaves the engines' logs; those of the
         tasks are in build/test-logs/swarm.

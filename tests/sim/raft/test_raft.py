@@ -19,6 +19,6 @@ def test_program(program, record_property):
 def test_computing_with_libraft_0_22(program, record_property):
     target = os.path.relpath(programs.listed()[program]["cmd"][0], f"{ROOT}/build")
     status, said = programs.run(
-        ["tests/sim/raft/with-0.22", sys.executable, "tools/dev/builds.py", "build-raft", target])
+        ["tests/sim/raft/with-0.22", sys.executable, "dev/builds.py", "build-raft", target])
     assert status == 0, said
     programs.run_listed(record_property, program, "build-raft")

@@ -76,7 +76,7 @@ def functions_of(path):
 def source_of(suite, test):
     """None if the suite has no such test."""
     for path in glob.glob(f"tests/{SUITES[suite].folder}/*.py", root_dir=ROOT):
-        functions = functions_of("tools/lab/engines.py") | functions_of(path)
+        functions = functions_of("dev/lab/engines.py") | functions_of(path)
         if test in functions:
             return "".join(text for name, text in functions.items()
                            if f"{name}(" in functions[test])

@@ -9,9 +9,9 @@
 - every verb of ./demo, ./test and hactl that a document shows is in their own help;
 - every grep that a document shows finds something, every variable that it names is read by
   something, and architecture.md names every page of decisions/;
-- docs/reference/rules.md is what tools/dev/rules-page makes of the table of rules, and whatever
-  lists variables is what tools/dev/variables makes of theirs; the pages of hactl and of the
-  metrics are what tools/dev/reference-pages makes;
+- docs/reference/rules.md is what dev/rules-page makes of the table of rules, and whatever
+  lists variables is what dev/variables makes of theirs; the pages of hactl and of the
+  metrics are what dev/reference-pages makes;
 - SQL that is offered to a superuser, or run as one, depends on no search_path (superuser_sql.py);
 - each rule of deploy/alerts.yml is right for Prometheus, speaks of what agents tell, and fires when
   alerts.yml beside this file says, and not before; promtool accepts the agents' metrics.
@@ -39,7 +39,7 @@ from suites import SUITES, TIERS
 
 LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 # `path/to` and path/to in commands; a trailing * or <...> is not a path.
-PATH = re.compile(r"(?<![\w./-])((?:base|store|agent|raft|fence|tools|tests|docs|deploy)/"
+PATH = re.compile(r"(?<![\w./-])((?:base|store|agent|raft|fence|tools|tests|docs|deploy|dev)/"
                   r"[\w./-]*\w)")
 NOT_YET = re.compile(r"not (there|built) yet")
 
@@ -139,18 +139,18 @@ def check_demo():
 
 
 def check_rules():
-    if output("tools/dev/rules-page")[1] != read("docs/reference/rules.md"):
-        yield "docs/reference/rules.md is not what the table says: tools/dev/rules-page --write"
+    if output("dev/rules-page")[1] != read("docs/reference/rules.md"):
+        yield "docs/reference/rules.md is not what the table says: dev/rules-page --write"
 
 
 def check_table_of_variables():
-    status, text = output("tools/dev/variables")
+    status, text = output("dev/variables")
     if status != 0:
         yield text
 
 
 def check_reference_pages():
-    status, text = output("tools/dev/reference-pages")
+    status, text = output("dev/reference-pages")
     if status != 0:
         yield text
 

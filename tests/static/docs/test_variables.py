@@ -15,7 +15,7 @@ HEADER = "agent/config/pg_variables.h"
 
 @pytest.fixture
 def tree(tmp_path):
-    for folder in ("tools/dev", "agent/config", "docs/reference", "deploy"):
+    for folder in ("dev", "agent/config", "docs/reference", "deploy"):
         shutil.copytree(pathlib.Path(ROOT, folder), tmp_path / folder)
     return tmp_path
 
@@ -27,7 +27,7 @@ def add_row(tree, options, kind="VARIABLE"):
 
 
 def generate(tree, *words):
-    return subprocess.run([tree / "tools/dev/variables", *words], check=False, text=True,
+    return subprocess.run([tree / "dev/variables", *words], check=False, text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
 

@@ -84,7 +84,7 @@ def has_program(tally, name, program):
     if program == "clang-tidy-14" and not is_debian_12:
         tally.skip(f"{name}: clang-tidy-14 is a package of Debian 12")
     else:
-        tally.fail(f"{name}: {program} is not installed: tools/dev/install-packages, as root")
+        tally.fail(f"{name}: {program} is not installed: dev/install-packages, as root")
     return False
 
 

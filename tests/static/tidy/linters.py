@@ -44,7 +44,7 @@ def flake8(tree, paths):
 
 def mypy(tree, paths):
     """Calls into older files are allowed, and those are not looked at."""
-    return complaints(tree, ["env", f"MYPYPATH={ROOT}/tools/dev:{ROOT}/tools/lab", sys.executable,
+    return complaints(tree, ["env", f"MYPYPATH={ROOT}/dev:{ROOT}/dev/lab", sys.executable,
                              "-m", "mypy", "--strict", "--allow-untyped-calls",
                              "--follow-imports=silent", "--scripts-are-modules",
                              f"--cache-dir={ROOT}/build/mypy-cache"],

@@ -1,6 +1,6 @@
 """Fetches the programs of tests/cluster/gateway/cases_unnoticed.py that Debian does not have.
 
-    python3 tools/dev/applications.py    on a Debian 13; ./test does this for its own Debian 13
+    python3 dev/applications.py    on a Debian 13; ./test does this for its own Debian 13
 """
 import shutil
 import subprocess

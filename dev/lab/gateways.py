@@ -63,7 +63,7 @@ class Gateway(labs.Node):
             self.exec("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", "/root")
 
     def program(self):
-        return [f"{labs.ROOT}/tools/lab/as-shipped", "pgpool", self.lab.hapool]
+        return [f"{labs.ROOT}/dev/lab/as-shipped", "pgpool", self.lab.hapool]
 
     def hapool(self, *args):
         """hapool by hand, with the environment of the one that runs."""

@@ -143,7 +143,7 @@ def pytest_command(args: argparse.Namespace, suites: Sequence[str], *more: str) 
 
 
 def prepare(args: argparse.Namespace) -> None:
-    if subprocess.call(["tools/dev/install-packages", group_of_packages(args)]) != 0:
+    if subprocess.call(["dev/install-packages", group_of_packages(args)]) != 0:
         sys.exit(1)  # it has said why
     began = time.monotonic()
     builds.make("build", shows_progress=True)
@@ -215,7 +215,7 @@ def run(args: argparse.Namespace) -> int:
         finally:
             if needs_root:  # Docker engines have control groups and a bridge outside the room
                 subprocess.call([sys.executable, "-B", "-c", "import engines; engines.sweep()"],
-                                cwd="tools/lab", start_new_session=True)
+                                cwd="dev/lab", start_new_session=True)
         room.keeps = status != 0 or args.keep
     if (args.list or args.resume) and status == PYTEST_NO_TESTS:
         return 0

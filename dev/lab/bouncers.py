@@ -41,7 +41,7 @@ class Bouncer(labs.Node):
                 **lab.secrets_env("pooler"), **self.env}
 
     def program(self):
-        return [f"{labs.ROOT}/tools/lab/as-shipped", "pgbouncer", self.lab.hapool]
+        return [f"{labs.ROOT}/dev/lab/as-shipped", "pgbouncer", self.lab.hapool]
 
     def hapool(self, *args, **changes):
         """hapool by hand, with the environment of the one that runs."""

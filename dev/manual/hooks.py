@@ -14,7 +14,7 @@ from mkdocs.structure.files import File
 # Their paths in the repository, and in the site.
 OUTSIDE = {"README.md": "index.md", "CHANGELOG.md": "changelog.md",
            "CONTRIBUTING.md": "contributing.md", "SECURITY.md": "security-policy.md",
-           "agent/ui/page/icon.svg": "icon.svg", "tools/dev/manual/manual.css": "manual.css"}
+           "agent/ui/page/icon.svg": "icon.svg", "dev/manual/manual.css": "manual.css"}
 SEARCH_SCRIPTS = ("words.js", "ranking.js", "search.js")
 SOURCES_OF_MAN_PAGES = ("man/", "meson.build")
 
@@ -88,7 +88,7 @@ def write_search_as_script(site: Path) -> None:
     """From a disk, a browser loads scripts, but no JSON."""
     found = list(passages.passages_of(contents))
     for location in passages.written_aliases().keys() - {p["location"] for p in found}:
-        log.warning("tools/dev/manual/aliases.txt: there is no %s", location)
+        log.warning("dev/manual/aliases.txt: there is no %s", location)
     config = json.loads((site / "search/search_index.json").read_text("utf-8"))["config"]
     values = {"__index": {"config": config, "docs": []}, "manualNames": names_in_nav,
               "manualPassages": found}

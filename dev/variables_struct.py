@@ -1,4 +1,4 @@
-"""The C header that tools/dev/variables writes: a member for each POSTGRES() of variables.def."""
+"""The C header that dev/variables writes: a member for each POSTGRES() of variables.def."""
 import re
 import sys
 from collections.abc import Iterable, Mapping
@@ -10,7 +10,7 @@ HEAD = """\
 /*
  * pg_variables.h - the variables that reach agent/postgres as they were read, also while it runs.
  *
- * tools/dev/variables makes this from the rows of variables.def that have POSTGRES().
+ * dev/variables makes this from the rows of variables.def that have POSTGRES().
  */
 #ifndef HA_CONFIG_PG_VARIABLES_H
 #define HA_CONFIG_PG_VARIABLES_H

@@ -260,7 +260,7 @@ class Node:
 
     def program(self):
         """The agent, able to do what its container could, and no more."""
-        return [f"{ROOT}/tools/lab/as-shipped", "witness" if self.is_witness else "database",
+        return [f"{ROOT}/dev/lab/as-shipped", "witness" if self.is_witness else "database",
                 self.haagent]
 
     def full_env(self):

@@ -1,6 +1,6 @@
 """A Debian 13 on this machine, which has the programs of the default image, and commands in it.
 
-    python3 tools/dev/debian13.py COMMAND...    runs a command there, in the checkout
+    python3 dev/debian13.py COMMAND...    runs a command there, in the checkout
 """
 import fcntl
 import os
@@ -67,7 +67,7 @@ def command(*words: str, env: Mapping[str, str] | None = None) -> list[str]:
 def make() -> None:
     base, part = f"{CACHE}/base-trixie.tar", f"{SYSTEM}.part"
     print(f"making a Debian 13 in {SYSTEM}", file=sys.stderr, flush=True)
-    subprocess.run([ROOT / "tools/lab/base-image", "trixie", base], check=True)
+    subprocess.run([ROOT / "dev/lab/base-image", "trixie", base], check=True)
     shutil.rmtree(part, ignore_errors=True)
     os.mkdir(part, 0o755)
     subprocess.run(["tar", "-C", part, "--numeric-owner", "-xf", base], check=True)
@@ -90,8 +90,8 @@ def change(script: str) -> None:
 
 def prepare(group: str) -> None:
     """Installs that group of packages.txt, and builds what the tests on real servers run."""
-    change(f"tools/dev/install-packages {group}\n{RENEW_PGBACKREST}")
-    subprocess.run(command("python3", "-B", "tools/dev/builds.py", "build", "--for-servers"),
+    change(f"dev/install-packages {group}\n{RENEW_PGBACKREST}")
+    subprocess.run(command("python3", "-B", "dev/builds.py", "build", "--for-servers"),
                    check=True)
 
 

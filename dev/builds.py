@@ -8,7 +8,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[1]
 # Without the folder and the locale in its key, a clone or a scratch copy reuses what is compiled.
 CCACHE = {"CCACHE_NOHASHDIR": "1", "CCACHE_SLOPPINESS": "locale"}
 WERROR = {"werror": "true"}
