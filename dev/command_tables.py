@@ -132,7 +132,7 @@ def passed_commands() -> Iterator[Command]:
 PASSED = list(passed_commands())
 
 
-# ---- deploy/commands.sh ----
+# ---- deploy/lib/commands.sh ----
 
 def mapping(name: str, items: dict[str, str]) -> str:
     return f"declare -A {name}=(\n" + "".join(
@@ -180,7 +180,7 @@ def tables() -> str:
         f"HACTL_COMMON_OPTIONS={shlex.quote(names(COMMON))}\n"])
 
 
-# ---- deploy/help.txt ----
+# ---- deploy/lib/help.txt ----
 
 def fill(text: str, first: str = "", indent: int = 0, width: int = WIDTH) -> str:
     return textwrap.fill(text, width, initial_indent=first, subsequent_indent=" " * indent,
@@ -261,5 +261,5 @@ def page() -> str:
 
 
 def files() -> dict[str, str]:
-    return {"deploy/commands.sh": tables(), "deploy/help.txt": help_text(),
+    return {"deploy/lib/commands.sh": tables(), "deploy/lib/help.txt": help_text(),
             "docs/reference/hawser.md": page()}

@@ -26,7 +26,7 @@ from harness import ROOT, build_dir
 NAMESPACE = "com.docker.stack.namespace"
 SECRETS = ("superadmin_pass", "replication_pass", "ha_secret", "observer_secret", "operator_secret",
            "breakglass_secret", "pooler_secret", "pcp_pass")
-PROTOCOL = re.search(r"^PROTOCOL=(.*)", harness.read(f"{ROOT}/deploy/reader.sh"), re.M)[1]
+PROTOCOL = re.search(r"^PROTOCOL=(.*)", harness.read(f"{ROOT}/deploy/lib/reader.sh"), re.M)[1]
 KINDS = ("nodes", "services", "tasks", "secrets", "configs", "networks", "containers", "images")
 DESCRIPTION = "pgbackrest=2.60.0\nservers=17.6\nlibraries=glibc 2.41\n"
 

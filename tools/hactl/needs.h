@@ -1,7 +1,7 @@
 /*
  * needs.h - `hactl --needs ARGUMENT...`: what that command line needs from the user's machine.
  *
- * deploy/hactl.sh asks this before it runs the command in a container. Each record has three
+ * deploy/lib/hactl.sh asks this before it runs the command in a container. Each record has three
  * fields, and each field ends with a NUL:
  *
  *     file     KEY     NAME      a file to copy (common/caller_file.h)

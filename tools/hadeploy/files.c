@@ -14,7 +14,7 @@
 #include "base/names.h"
 #include "tools/hadeploy/hadeploy.h"
 
-#define FILE_BYTES_MAX ((size_t)1 << 20) /* deploy/reader.sh has it too */
+#define FILE_BYTES_MAX ((size_t)1 << 20) /* deploy/lib/reader.sh has it too */
 
 static const char *settable = ""; /* the names that hawser.env may set */
 

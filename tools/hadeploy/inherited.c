@@ -2,8 +2,8 @@
  * A stack that was restored from another stack's backups does not use that stack's receivers.
  *
  * The config STACK_copy has the name of the original stack, and then a sum of each inherited
- * VARIABLE=value (deploy/clusters.sh). The owner's file stays as it is, because the original may
- * use the same file, and because it may be copied again.
+ * VARIABLE=value (deploy/lib/clusters.sh). The owner's file stays as it is, because the original
+ * may use the same file, and because it may be copied again.
  */
 #include "tools/hadeploy/deployment.h"
 

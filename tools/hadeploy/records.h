@@ -1,5 +1,5 @@
 /*
- * records.h - what hadeploy and deploy/reader.sh say to each other.
+ * records.h - what hadeploy and deploy/lib/reader.sh say to each other.
  *
  * hadeploy keeps nothing between two runs, and reaches nothing. Where it lacks a fact, it writes a
  * question. The script adds the answers to the parts of the input, and runs hadeploy again. Only

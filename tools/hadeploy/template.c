@@ -1,7 +1,7 @@
 /*
  * Swarm expands Go templates in the values of a task's variables, in its host name, and in the
  * source, target, labels and driver options of its mounts. A user's text in these must stay text.
- * deploy/common.sh has the same two functions.
+ * deploy/lib/common.sh has the same two functions.
  */
 #include <string.h>
 

@@ -10,9 +10,9 @@ INIT = ("init", "--backup", "none", "--notify", "none")
 
 def init_knows_the_lines_of_the_shipped_file():
     """Any other line there is the user's, and goes into the new file."""
-    known = re.search(r"^SHIPPED_LINES='([^']*)'", read("deploy/init.sh"), re.M)[1].split()
+    known = re.search(r"^SHIPPED_LINES='([^']*)'", read("deploy/lib/init.sh"), re.M)[1].split()
     if known != [f"{name}={value}" for name, value in shipped.settings().items()]:
-        yield f"deploy/init.sh has {known}"
+        yield f"deploy/lib/init.sh has {known}"
 
 
 def compose_has_the_starting_settings():
@@ -24,8 +24,8 @@ def compose_has_the_starting_settings():
 
 
 def an_application_gets_the_time_limits_of_the_manual():
-    if application.sysctls("deploy/apps.sh") != application.sysctls():
-        yield f"app add prints {application.sysctls('deploy/apps.sh')}"
+    if application.sysctls("deploy/lib/apps.sh") != application.sysctls():
+        yield f"app add prints {application.sysctls('deploy/lib/apps.sh')}"
 
 
 def init_refuses_other_answers_for_a_file_that_exists():

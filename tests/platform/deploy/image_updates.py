@@ -38,7 +38,7 @@ def release_files(swarm, day, description=PATCHED, suffix=""):
         swarm.add_image(f"{kind}:{day}", day, description=description)
         (place / f"hawser-{kind}.tar.gz").write_text(f"{kind}:{day}")
     subprocess.run(f"sed -i '/^RELEASE_/s/$/:0.5.0/; /^RELEASE_DATABASE/s/$/{suffix}/' "
-                   "deploy/common.sh; sha256sum *.gz >SHA256SUMS",
+                   "deploy/lib/common.sh; sha256sum *.gz >SHA256SUMS",
                    shell=True, cwd=place, check=True)
     return place
 

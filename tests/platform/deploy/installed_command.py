@@ -43,7 +43,7 @@ class Managers(docker_model.Engine):
         for kind in "database", "pgpool":
             self.add_image(f"{kind}:{day}", day, version, revision=f"r{day}")
             (place / f"hawser-{kind}.tar.gz").write_text(f"{kind}:{day}")
-        subprocess.run(f"sed -i '/^RELEASE_/s/$/:{version}/' deploy/common.sh\n"
+        subprocess.run(f"sed -i '/^RELEASE_/s/$/:{version}/' deploy/lib/common.sh\n"
                        f"sha256sum *.gz >SHA256SUMS; cp -r deploy ../image-r{day}\n"
                        f"rm ../image-r{day}/hawser.env", shell=True, cwd=place, check=True)
         if settings:
@@ -78,7 +78,7 @@ class Managers(docker_model.Engine):
         return self.services()["database"]["Spec"]["Labels"].get("hawser.release")
 
     def release_of_scripts(self, number):
-        common = (self.home(number) / "hawser-deploy/common.sh").read_text()
+        common = (self.home(number) / "hawser-deploy/lib/common.sh").read_text()
         return re.search("RELEASE_DATABASE_IMAGE=.*:(.*)", common)[1]
 
 

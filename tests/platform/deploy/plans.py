@@ -255,7 +255,7 @@ def what_does_not_run_has_swarms_cause():
 
 def a_wait_does_not_count_what_was_pending_in_the_wait_before():
     """Each update has a pending task at its first look, and then ends."""
-    done = subprocess.run(["bash", "-c", f'. "{ROOT}/deploy/waits.sh"' + """
+    done = subprocess.run(["bash", "-c", f'. "{ROOT}/deploy/lib/waits.sh"' + """
         trap 'rm -r "$scratch"' EXIT
         say() { :; }; doing() { :; }; die() { echo "$*" >&2; exit 1; }
         swarm=([pending]=n2 [blocked]=n2)
@@ -268,7 +268,7 @@ def a_wait_does_not_count_what_was_pending_in_the_wait_before():
 
 
 def a_line_of_progress_that_arrives_in_parts_stays_whole():
-    said = subprocess.run(["bash", "-c", read("deploy/progress.sh") + """
+    said = subprocess.run(["bash", "-c", read("deploy/lib/progress.sh") + """
         { printf wai; sleep 0.8; echo ting; sleep 3; } | show_progress || true"""],
                           capture_output=True, text=True, check=True).stdout
     if "... waiting (" not in said:
@@ -278,7 +278,7 @@ def a_line_of_progress_that_arrives_in_parts_stays_whole():
 def a_signal_that_arrives_with_an_answer_ends_the_program():
     """On one processor and without priority, the shell wakes only when the question has ended.
     Another question is still open, and must have cleaned up before the shell ends."""
-    script = f'. "{ROOT}/deploy/reader.sh"; . "{ROOT}/deploy/progress.sh"' + """
+    script = f'. "{ROOT}/deploy/lib/reader.sh"; . "{ROOT}/deploy/lib/progress.sh"' + """
         begin_progress
         trap 'chrt --other -p 0 $$; end_questions; echo ended; rm -r "$scratch"' EXIT
         (until [ -e "$scratch/open" ]; do sleep 0.05; done; chrt --idle -p 0 $$; kill $$) &

@@ -95,7 +95,8 @@ def another_postgresql_changes_only_the_database_image():
                 yield f"{options}: {given}"
             files = place / f"build-release/hawser-{VERSION}{suffix}"
             tags = [re.search(r" -t (\S+)", build)[1] for build in builds]
-            named = re.findall(r"(?m)^RELEASE_\w+=(.*)", (files / "deploy/common.sh").read_text())
+            named = re.findall(r"(?m)^RELEASE_\w+=(.*)",
+                               (files / "deploy/lib/common.sh").read_text())
             if not named == tags == [f"hawser-database:{VERSION}{suffix}",
                                      f"hawser-pgpool:{VERSION}", f"hawser-pgbouncer:{VERSION}"]:
                 yield f"{options}: {tags} are built, and {named} are deployed"

@@ -68,7 +68,8 @@ def addresses_and_labels_mean_what_they_mean_to_swarm():
 
 def a_word_that_the_scripts_compare_is_in_the_table():
     rows = variable_rows.rows()
-    text = "".join(map(harness.read, [f"{ROOT}/deploy/hawser", *glob.glob(f"{ROOT}/deploy/*.sh")]))
+    text = "".join(map(harness.read, [f"{ROOT}/deploy/hawser",
+                                      *glob.glob(f"{ROOT}/deploy/lib/*.sh")]))
     compared = re.findall(r'\$\{?([A-Z_]+)(?::-\w*)?\}?"? [!=]?= "?([a-z-]+)"? [\]&|]', text)
     for path in glob.glob(f"{ROOT}/tools/hadeploy/*.c"):
         compared += re.findall(r'\benv_equals\("([A-Z_]+)", "([a-z-]+)"\)', harness.read(path))

@@ -44,7 +44,8 @@ def the_table_has_every_variable_and_every_one_is_used():
     of_gateways, of_files, of_scripts = set(), set(), set()
     for path in glob.glob("tools/hapool/**/*.c", root_dir=ROOT, recursive=True):
         of_gateways |= names(read(path), r'env_\w+\(\s*"([A-Z]\w+)"')
-    for path in glob.glob("deploy/*", root_dir=ROOT):
+    for path in filter(lambda p: p != "deploy/lib", glob.glob("deploy/**/*", root_dir=ROOT,
+                                                              recursive=True)):
         found = names(read(path), r"\$\{?([A-Z][A-Z0-9_]*)")
         (of_files if path.endswith(".yml") else of_scripts).update(found)
     for path in glob.glob("tools/hadeploy/*.c", root_dir=ROOT):

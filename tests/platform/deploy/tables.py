@@ -28,7 +28,7 @@ def without_docker(*words):
 
 def the_script_has_each_step_and_uses_only_known_decisions_and_fields():
     table = list(command_tables.rows("tools/hadeploy/steps.def"))
-    parts = glob.glob(f"{ROOT}/deploy/*.sh")
+    parts = glob.glob(f"{ROOT}/deploy/lib/*.sh")
     script = re.sub(r"(?m)(^| )# .*", "", "".join(map(read, [HAWSER, *parts])))
     defined = without_docker("bash", "-c", 'for part; do . "$part"; done; rm -r "$scratch"; '
                              "compgen -A function", "bash", *parts).stdout.split()

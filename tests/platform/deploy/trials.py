@@ -4,7 +4,7 @@ import subprocess
 from breaks import ROOT
 
 SWARM = r"""
-. deploy/trials.sh
+. deploy/lib/trials.sh
 rm -r "$scratch"
 create_task_of_subshell() { :; }
 sleep() { SECONDS=$((SECONDS + 60)); }

@@ -17,7 +17,7 @@ LAST_RELEASE = "4d05eeec"
 RELEASE_0_4 = "5979ed81"
 SERVICES = ("database", "pgpool")
 # As if the release files were made again: the tags are the same, and one file is new.
-PATCH = """for image in $(sed -nE 's/^RELEASE_(DATABASE|PGPOOL)_IMAGE=//p' deploy/common.sh); do
+PATCH = """for image in $(sed -nE 's/^RELEASE_(DATABASE|PGPOOL)_IMAGE=//p' deploy/lib/common.sh); do
     file=${image%:*}.tar.gz old=$(docker image inspect -f '{{.Id}}' $image)
     made=$(docker create $image)
     docker cp REVISION $made:/patched && docker commit $made $image && docker rm -v $made

@@ -3,7 +3,7 @@
 #
 # The Docker config STACK_unproven exists until then, so an interrupted deployment goes on when it is repeated.
 # A stack that `init` has not prepared is deployed as it always was.
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 READY_SECONDS=120

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: reading the command line by the tables of commands.sh.
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 split_time='' # the value of --time with the words that follow it, if there are any

@@ -2,7 +2,7 @@
 # Part of deploy/hawser: the two questions of `init`, where backups go and who is told, and the trials of the answers.
 #
 # The name of a secret has a sum of its value, so another answer never replaces or reuses an earlier one.
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 receivers='' # their URLs

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: the answers to hadeploy's questions about Docker and this machine's files.
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 DOCKER_SECONDS=15

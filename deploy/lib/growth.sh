@@ -3,7 +3,7 @@
 #
 # Copying the data can take hours. The Docker config STACK_growing exists from the owner's consent until the file has
 # the settings, so the next deployment asks again if this one is interrupted.
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 accepts_growth=''

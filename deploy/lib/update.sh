@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: `update`, which brings a running stack to these files and their images
 # (docs/guide/maintenance.md). Each step finds what an interrupted run has done.
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 # $1: the path of a copy; $2: file or directory. An earlier copy may have been edited, and is kept.

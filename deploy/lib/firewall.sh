@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: the steps for the firewall service (docs/guide/firewall.md).
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 FIREWALL_SECONDS=30

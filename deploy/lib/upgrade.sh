@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: the steps of `upgrade` (tools/hadeploy/upgrade.c, docs/guide/upgrades.md).
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 STANDBY_SECONDS=120
@@ -14,7 +14,7 @@ hand_over_upgrade() {
         [ -e "$here/../upgrade.Dockerfile" ] ||
             die "${option[name]}: these release files cannot upgrade PostgreSQL, so nothing was changed. To build" \
                 "suitable ones, run: tools/make-release images --postgres MAJOR"
-    elif [ -e upgrade.Dockerfile ] && [ -e deploy/upgrade.sh ]; then
+    elif [ -e upgrade.Dockerfile ] && [ -e deploy/lib/upgrade.sh ]; then
         option[name]=''
         hand_over_to_new_release "$@"
     fi

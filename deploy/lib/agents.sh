@@ -2,7 +2,7 @@
 # Part of deploy/hawser: asking the agents. Swarm gives a manager no secret, so it reads without
 # verification. Where they demand a client certificate, which neither it nor the job `declare` has,
 # hactl runs in a member's container on this node.
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 only_agent='' # the address of the one that is asked, instead of all

@@ -3,7 +3,7 @@
 #
 # hactl ui must listen on this machine's loopback address, so it runs in a container on the host network. That is a
 # plain container and not a service, so that it ends with this script and needs no majority of the Swarm's managers.
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 # For the shell in a container that has the secrets. Prints each variable with the contents of its file.

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: the verbs of `app`. hactl does their work on the data.
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 has_adopted=''

@@ -3,7 +3,7 @@
 #
 # The file is written last, after the repository and the receivers have worked. So a file that exists has
 # answers that were tried, and an interrupted run leaves nothing that a deployment would use.
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 draft='' # the file, until all is tried

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: the steps that change the Swarm. Docker gets all files on its standard input, because as a
 # snap it has a /tmp of its own.
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 ANSWER_SECONDS=30

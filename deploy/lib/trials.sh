@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: containers and tasks that run for a moment.
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 TRIAL_SECONDS=60

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: the tasks that test the network paths to the members' ports (tools/hadeploy/paths.c).
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 PATHS_SECONDS=30

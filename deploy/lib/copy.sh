@@ -6,7 +6,7 @@
 #   .deployed   the deployed variables that its hawser.env is known to include, as `hawser deployed` prints them
 #   .origin     a link to the file that hawser.env was copied from on this machine
 #   .env.py     a link to the file that --env-py has named
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 copy_directory='' # once the stack is known

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: running hadeploy, answering its questions and taking its steps
 # (tools/hadeploy/records.h).
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 HADEPLOY=/usr/lib/hawser/hadeploy

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: the other clusters in a backup repository. One may have the data of lost volumes, and one may
 # be the original of a copy (docs/guide/staging.md).
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 RECEIVER_VARIABLES='NOTIFY_SECRET HA_WEBHOOK_URL'

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: help, suggestions and completion. They need neither Docker nor an image.
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 # Prints the words of $2... that are nearest to $1, if at most two letters differ. Swapped letters count as one.
@@ -33,7 +33,7 @@ print_help() {
     local page=$1
     ! is_hactl_verb "${page%% *}" || page=${page%% *}
     page="== ${page:-everyday}" awk '/^== / {is_shown = $0 == ENVIRON["page"]; found += is_shown; next} is_shown
-        END {exit !found}' "$here/help.txt" || refuse_command "$1"
+        END {exit !found}' "$here/lib/help.txt" || refuse_command "$1"
     [[ -z ${HAWSER_LAUNCHER:-} || $page != @(|all|deploy|check) ]] ||
         printf '\nYour settings file is %s\n' "$here/hawser.env"
 }

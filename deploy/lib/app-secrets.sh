@@ -6,7 +6,7 @@
 #
 # Docker changes no secret, and removes none that is in use. So for a new password the services get copies with
 # other names, and then both secrets are made anew. The application's unchanged stack finds the new password.
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 app_password='' app_verifier=''

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: `restore`, a deployment that founds its cluster from a backup
 # (docs/guide/backup-and-recovery.md).
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 former_cluster='' # that this command has stopped

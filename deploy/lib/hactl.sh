@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: runs hactl in a container, so that it behaves like a program on this machine.
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 FILE_BYTES=$((2 * 2 ** 20 + 1)) # hactl refuses a file of this size

@@ -5,7 +5,7 @@
 # The file is a tar archive: `format`, which has 1; `cluster`, its ID; `members`, their addresses; `hawser.env`;
 # `files/VARIABLE`, what that variable names; `secrets/NAME` and `labels/NAME`; `settings`, as hactl shows them.
 # Since 0.5.0, `contents` comes first, and lists the others. Since 0.6.0, `stack` has the stack's name.
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 SAVED_FORMAT=1

@@ -3,7 +3,7 @@
 #
 # `swarm` has lines under these keys: coming, lost, blocked, pending, warning, explains and job; and for each service
 # update.NAME, has_gone_back.NAME, starts.NAME, failure.NAME and log.NAME.
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 UPDATE_SECONDS=1800

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: the encryption of backups, in `init` and by `encrypt-backups`
 # (docs/guide/backup-encryption.md).
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 # Prints the passphrase's entry in HAWSER_SECRETS, or the passphrase if the file itself has it.

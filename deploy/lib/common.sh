@@ -5,7 +5,7 @@
 # shellcheck disable=SC2034 # the other parts read these
 ! declare -F die >/dev/null || return 0
 
-here=$(cd "${BASH_SOURCE[0]%/*}" && pwd)
+here=$(cd "${BASH_SOURCE[0]%/*}/.." && pwd) # the directory deploy
 scratch=$(mktemp -d)
 facts=$scratch/facts # what hadeploy gets as parts
 mkdir "$facts"
@@ -20,8 +20,8 @@ ENCRYPTED_FOLDER=hawser-encrypted # as in base/encrypted_folder.h
 CIPHER_TYPE=PGBACKREST_REPO1_CIPHER_TYPE
 PASSPHRASE=PGBACKREST_REPO1_CIPHER_PASS
 
-# shellcheck source=deploy/commands.sh
-. "$here/commands.sh"
+# shellcheck source=deploy/lib/commands.sh
+. "$here/lib/commands.sh"
 
 # Prints the arguments as they are typed in a shell, as base/quote.h does.
 quoted() {

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: bringing images and these files to the nodes. Nothing else needs SSH.
-# shellcheck source=deploy/common.sh
+# shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 declare -A tried_ssh=() # by node
