@@ -1,16 +1,25 @@
 # One module per installed server that has its headers: ha_fence_15.so. It is loaded by its path
 # (shared_preload_libraries takes one), so it need not lie in the server's own directory.
-module_sources = files('canary.c', 'changes.c', 'commit.c', 'gate.c', 'ha_fence.c', 'logins.c',
-  'obstacles.c', 'outdated.c', 'output.c', 'owned.c', 'process.c', 'pulse.c', 'replay.c', 'replicator.c',
-  'standbys.c', 'subscriptions.c', 'settings.c', 'pooled.c', 'worker.c', 'asker.c', 'fresh.c', 'input.c', 'messages.c',
-  'newest.c', 'idle_slots.c', 'notes.c', 'admission.c', 'refusals.c', 'pooling.c', 'kept_settings.c',
-  'databases.c', 'quota.c', 'resting.c', 'members.c', 'failover_slots.c', 'read_only.c',
-  'leftovers.c', 'ticks.c', 'vanished.c',
-  'described.c', 'hints.c', 'senders.c', 'imports.c', 'room.c', 'room_files.c',
-  'pressure.c', 'statistics.c', 'query_texts.c',
-  'slot_copies.c', 'slot_record.c',
-  'catalog_locks.c', 'lookup_grant.c',
-  'room_statements.c', 'room_wal.c', 'sessions.c', 'tablespaces.c', '../room_rule.c')
+module_sources = files(
+  'ha_fence.c',
+  'access/admission.c', 'access/databases.c', 'access/logins.c', 'access/members.c',
+  'access/quota.c', 'access/read_only.c', 'access/refusals.c', 'access/replicator.c',
+  'activity/pressure.c', 'activity/query_texts.c', 'activity/statistics.c',
+  'catalog/catalog_locks.c', 'catalog/lookup_grant.c',
+  'gateway/described.c', 'gateway/kept_settings.c', 'gateway/leftovers.c', 'gateway/outdated.c',
+  'gateway/pooled.c', 'gateway/pooling.c', 'gateway/resting.c',
+  'health/canary.c', 'health/hints.c', 'health/notes.c', 'health/obstacles.c', 'health/room.c',
+  'health/room_files.c', 'health/room_statements.c', 'health/room_wal.c', 'health/tablespaces.c',
+  'lease/commit.c', 'lease/gate.c', 'lease/output.c', 'lease/standbys.c', 'lease/worker.c',
+  'process/imports.c', 'process/process.c', 'process/ticks.c', 'process/vanished.c',
+  'replication/failover_slots.c', 'replication/idle_slots.c', 'replication/senders.c',
+  'replication/slot_copies.c', 'replication/slot_record.c', 'replication/subscriptions.c',
+  'settings/owned.c', 'settings/settings.c',
+  'standby/asker.c', 'standby/fresh.c', 'standby/input.c', 'standby/messages.c', 'standby/newest.c',
+  'standby/replay.c',
+  'status/changes.c', 'status/pulse.c', 'status/sessions.c',
+  '../room_rule.c',
+)
 ha_fence_modules = {}
 
 # The server's headers do not pass our warnings; these are the ones that they do.
@@ -39,7 +48,7 @@ foreach pg_config : run_command('sh', '-c',
     override_options: ['c_std=gnu11', 'b_sanitize=none', 'b_coverage=false'],
     install: true, install_dir: install_dir)
   ha_fence_modules += {major: module}
-  fence_messages_dep = declare_dependency(sources: files('messages.c'), # for its fuzzer
+  fence_messages_dep = declare_dependency(sources: files('standby/messages.c'), # for its fuzzer
     compile_args: ['-std=gnu11', '-isystem' + pg_include, module_c_args])
 
   pg_extension = run_command(pg_config, '--sharedir', check: true).stdout().strip() / 'extension'

@@ -253,7 +253,7 @@ take_record(struct commits *c, const char *line)
         note(changes_of(c, r.xid), CANARY);
     } else if (strcmp(r.manager, "LogicalMessage") == 0 && is_canary_record(r.what)) {
         if (strcmp(r.xid, "0") != 0) {
-            note(changes_of(c, r.xid), UNWAITED); /* fence/ha_fence/commit.c */
+            note(changes_of(c, r.xid), UNWAITED); /* fence/ha_fence/lease/commit.c */
         } else {
             c->canary_lsn = c->record_lsn;
             c->restart_lsn = 0;

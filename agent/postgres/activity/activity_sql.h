@@ -92,7 +92,7 @@
     " " SETTING("shared_preload_libraries") SQL_MATCHES "'pg_stat_statements'," \
     " pg_catalog.current_setting('hawser.query_statistics', true)" SQL_OP("~*") "'^(on|true)$'"
 
-/* fence/ha_fence/statistics.h describes the first line and the others. */
+/* fence/ha_fence/activity/statistics.h describes the first line and the others. */
 #define STATISTICS_KEYS "?are_texts_too_large #reset_ago_s"
 #define STATEMENTS_KEYS "@ database role #calls #total_ms #rows query_id @ $query"
 #define STATEMENTS_SQL "SELECT pg_catalog.current_setting('ha_fence.top_statements', true)"

@@ -1,11 +1,11 @@
 /*
  * Failover slots (PostgreSQL 17 and later): logical slots that a promotion does not lose.
  *
- * A standby keeps copies of the failover slots (fence/ha_fence/slot_copies.h). Its worker for them
- * is switched on in the settings where wal_level is logical. What is left for the agent: no
- * subscriber may have what no standby has, for after a failover the server would not know of it. So
- * the primary names its standbys in synchronized_standby_slots, and logical decoding of failover
- * slots waits for all of them. For commits it means nothing: who is waited for before an
+ * A standby keeps copies of the failover slots (fence/ha_fence/replication/slot_copies.h). Its
+ * worker for them is switched on in the settings where wal_level is logical. What is left for the
+ * agent: no subscriber may have what no standby has, for after a failover the server would not know
+ * of it. So the primary names its standbys in synchronized_standby_slots, and logical decoding of
+ * failover slots waits for all of them. For commits it means nothing: who is waited for before an
  * acknowledgement stands in pg_sync.c alone.
  *
  * It waits for a named one that is not there, too, and for ever. Therefore:

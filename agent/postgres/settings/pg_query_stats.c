@@ -62,7 +62,7 @@ is_library_declared(const struct postgres *pg)
     return libraries != NULL && strstr(libraries, PG_QUERY_STATS_LIBRARY) != NULL;
 }
 
-/* The module reads the first two lines: fence/ha_fence/statistics.c and query_texts.c. */
+/* The module reads the first two lines: fence/ha_fence/activity/statistics.c and query_texts.c. */
 void
 pg_query_stats_add_defaults(const struct postgres *pg,
                             unsigned given,

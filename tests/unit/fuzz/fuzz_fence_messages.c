@@ -13,7 +13,7 @@
 #include <utils/portal.h>
 
 #include "base/require.h"
-#include "fence/ha_fence/messages.h"
+#include "fence/ha_fence/standby/messages.h"
 #include "tests/unit/fuzz/fuzz.h"
 
 #define HEADER 5

@@ -2,7 +2,8 @@
  * reader.h - an application's read-only login, the role NAME_readonly.
  *
  * It has ordinary grants and default privileges, because pg_read_all_data would also open pg_authid
- * and other databases. fence/ha_fence/read_only.h refuses the changes that privileges cannot.
+ * and other databases. fence/ha_fence/access/read_only.h refuses the changes that privileges
+ * cannot.
  *
  * Its password is derived from a key that only superusers can read. So the URL can be printed again
  * at any time, also after a restore, and needs no Docker secret.

@@ -238,7 +238,7 @@ swap_in(const struct app *app, const char *other, const char *why)
     }
     restart_jobs(app);
     if (*former != '\0') {
-        /* A session that is missed here ends at its next read (fence/ha_fence/fresh.c). */
+        /* A session that is missed here ends at its next read (fence/ha_fence/standby/fresh.c). */
         app_run_on_standbys(app,
                             SQL("SELECT FROM pg_database WHERE datname = $1", former),
                             SQL(END_SESSIONS_SQL, former, "0"));

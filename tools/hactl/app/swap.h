@@ -3,7 +3,7 @@
  *
  * One transaction renames both, and nothing is committed before it. So an interruption leaves the
  * live database as it was, and a declared one is never missing. Meanwhile new sessions wait for
- * the transaction's lock (fence/ha_fence/databases.c).
+ * the transaction's lock (fence/ha_fence/access/databases.c).
  */
 #ifndef HA_HACTL_APP_SWAP_H
 #define HA_HACTL_APP_SWAP_H
