@@ -119,7 +119,7 @@ find_inherited_receivers() {
         warn "the copy runs the programs in $HA_HOOKS too. If they act on the original, remove HA_HOOKS and deploy"
 }
 
-# $1: the record of an earlier restore, whose sums stay (tools/hadeploy/inherited.c).
+# $1: the record of an earlier restore, whose sums stay (tools/hadeploy/backup/inherited.c).
 record_copy() {
     [ ${#inherited[@]} -gt 0 ] || return 0
     [ -z "$1" ] || remove config "${STACK}_copy"

@@ -33,7 +33,8 @@ quoted() {
     printf '%s\n' "${words[*]}"
 }
 
-# For a user's text in a field that Swarm reads as a template, and for reading it back (tools/hadeploy/template.c).
+# For a user's text in a field that Swarm reads as a template, and for reading it back
+# (tools/hadeploy/config/template.c).
 # shellcheck disable=SC2016 # a template of Docker's
 ESCAPED_BRACES='{{`{{`}}'
 template_escape() { printf '%s' "${1//'{{'/"$ESCAPED_BRACES"}"; }

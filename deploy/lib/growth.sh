@@ -1,5 +1,6 @@
 # shellcheck shell=bash
-# Part of deploy/hawser: the settings for a cluster that grows to three voting members (tools/hadeploy/growth.c).
+# Part of deploy/hawser: the settings for a cluster that grows to three voting members
+# (tools/hadeploy/membership/growth.c).
 #
 # Copying the data can take hours. The Docker config STACK_growing exists from the owner's consent until the file has
 # the settings, so the next deployment asks again if this one is interrupted.

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Part of deploy/hawser: the tasks that test the network paths to the members' ports (tools/hadeploy/paths.c).
+# Part of deploy/hawser: the tasks that test the network paths to the members' ports (tools/hadeploy/health/paths.c).
 # shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Part of deploy/hawser: running hadeploy, answering its questions and taking its steps
-# (tools/hadeploy/records.h).
+# (tools/hadeploy/io/records.h).
 # shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 

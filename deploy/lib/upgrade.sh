@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Part of deploy/hawser: the steps of `upgrade` (tools/hadeploy/upgrade.c, docs/guide/upgrades.md).
+# Part of deploy/hawser: the steps of `upgrade` (tools/hadeploy/upgrade/upgrade.c, docs/guide/upgrades.md).
 # shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 

@@ -6,7 +6,7 @@
 
 #include "base/names.h"
 #include "tools/hactl/common/picture.h"
-#include "tools/hadeploy/records.h"
+#include "tools/hadeploy/io/records.h"
 
 /*
  * It stands for what the stack's files name: services, volumes, secrets, labels. Each service has

@@ -71,7 +71,7 @@ def a_word_that_the_scripts_compare_is_in_the_table():
     text = "".join(map(harness.read, [f"{ROOT}/deploy/hawser",
                                       *glob.glob(f"{ROOT}/deploy/lib/*.sh")]))
     compared = re.findall(r'\$\{?([A-Z_]+)(?::-\w*)?\}?"? [!=]?= "?([a-z-]+)"? [\]&|]', text)
-    for path in glob.glob(f"{ROOT}/tools/hadeploy/*.c"):
+    for path in glob.glob(f"{ROOT}/tools/hadeploy/**/*.c", recursive=True):
         compared += re.findall(r'\benv_equals\("([A-Z_]+)", "([a-z-]+)"\)', harness.read(path))
     assert compared
     for name, word in compared:

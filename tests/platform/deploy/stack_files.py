@@ -48,7 +48,7 @@ def the_table_has_every_variable_and_every_one_is_used():
                                                               recursive=True)):
         found = names(read(path), r"\$\{?([A-Z][A-Z0-9_]*)")
         (of_files if path.endswith(".yml") else of_scripts).update(found)
-    for path in glob.glob("tools/hadeploy/*.c", root_dir=ROOT):
+    for path in glob.glob("tools/hadeploy/**/*.c", root_dir=ROOT, recursive=True):
         of_scripts |= names(read(path), r'"([A-Z]\w+)"')
     if len(of_gateways) < 8 or len(of_files) < 50:
         yield f"only {len(of_gateways)} and {len(of_files)} variables were found"

@@ -32,7 +32,7 @@ def the_script_has_each_step_and_uses_only_known_decisions_and_fields():
     script = re.sub(r"(?m)(^| )# .*", "", "".join(map(read, [HAWSER, *parts])))
     defined = without_docker("bash", "-c", 'for part; do . "$part"; done; rm -r "$scratch"; '
                              "compgen -A function", "bash", *parts).stdout.split()
-    program = "".join(map(read, glob.glob(f"{ROOT}/tools/hadeploy/*.c")))
+    program = "".join(map(read, glob.glob(f"{ROOT}/tools/hadeploy/**/*.c", recursive=True)))
     called = set(re.findall(r"\b(?:STEP|STEP_WORDS|QUESTION)\(\s*(\w+)", program))
     listed = {row[0] for macro, row in table if macro != "DECISION"}
     yield from (f"{name}: the script has no such function" for name in listed - set(defined))

@@ -23,7 +23,8 @@ print(*socket.gethostbyname_ex(open('/run/secrets/host').read())[2])"""
 
 
 def follow_look_ups(lab):
-    """Stand-ins have the names of tools/hadeploy/local.c, so that this needs no image of ours."""
+    """Stand-ins have the names of tools/hadeploy/gateway/local.c, so that this needs no image of
+    ours."""
     first = lab.nodes[0]
     for node in lab.nodes:
         lab.join(node)

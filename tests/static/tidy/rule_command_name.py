@@ -55,7 +55,7 @@ def unnamed_in_c(tree):
     naming = [p for p in paths if "named_format(fmt)" in tree.text(p)]
     shared = {name: position for p in naming for name, position in formatters(tree, p).items()
               if tree.has(p[:-1] + "h") and f"{name}(" in tree.code(p[:-1] + "h") or
-              p == "tools/hadeploy/text.c"}
+              p == "tools/hadeploy/common/text.c"}
     for path in (p for p in paths if not p.startswith(TABLES + UNNAMED)):
         known = {**MARKERS, **shared, **(formatters(tree, path) if path in naming else {})}
         for found in LITERALS.finditer(tree.code(path)):

@@ -10,7 +10,7 @@
 #include "tests/unit/fuzz/fuzz.h"
 #include "tests/unit/fuzz/never_freeing.h"
 #include "tests/unit/fuzz/scratch.h"
-#include "tools/hadeploy/records.h"
+#include "tools/hadeploy/io/records.h"
 
 /* Each variable in a text copies that text, so longer inputs would only use up the memory. */
 #define INPUT_BYTES_MAX 2048

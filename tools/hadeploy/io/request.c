@@ -1,4 +1,4 @@
-#include "tools/hadeploy/request.h"
+#include "tools/hadeploy/io/request.h"
 
 #include <stdlib.h>
 #include <string.h>

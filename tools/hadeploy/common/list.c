@@ -1,4 +1,4 @@
-#include "tools/hadeploy/list.h"
+#include "tools/hadeploy/common/list.h"
 
 #include <stdlib.h>
 #include <string.h>

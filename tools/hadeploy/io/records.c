@@ -1,4 +1,4 @@
-#include "tools/hadeploy/records.h"
+#include "tools/hadeploy/io/records.h"
 
 #include <stdlib.h>
 #include <string.h>
