@@ -2,7 +2,7 @@
  * encrypted_folder.h - where a cluster's backups go after their encryption was turned on.
  *
  * pgBackRest cannot encrypt an existing repository. So HA_BACKUP gets this folder appended, and
- * the folder above it keeps the earlier backups until they expire (tools/habackup/plain.h).
+ * the folder above it keeps the earlier backups until they expire (tools/habackup/backup/plain.h).
  */
 #ifndef HA_BASE_ENCRYPTED_FOLDER_H
 #define HA_BASE_ENCRYPTED_FOLDER_H

@@ -5,7 +5,7 @@
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 RECEIVER_VARIABLES='NOTIFY_SECRET HA_WEBHOOK_URL'
-clusters=''  # the table of tools/habackup/clusters.h, indented
+clusters=''  # the table of tools/habackup/catalog/clusters.h, indented
 original=''  # the stack whose backups are restored; '' if it is not known
 inherited=() # sums of the settings that this stack has from that one
 

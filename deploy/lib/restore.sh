@@ -43,7 +43,7 @@ archive_last_commits() {
     done
 }
 
-# $1: the databases' image; $2: how the cluster was chosen (tools/habackup/descent.h and task.h).
+# $1: the databases' image; $2: how the cluster was chosen (tools/habackup/catalog/descent.h and task.h).
 check_restore() {
     local said options
     show_choice_of_clusters "$1"

@@ -21,7 +21,7 @@
 #include "base/lsn.h"
 #include "base/path.h"
 
-#define WAITING_DIR "diverged-waiting" /* tools/habackup/cases.h */
+#define WAITING_DIR "diverged-waiting" /* tools/habackup/wal/cases.h */
 #define SAYS "habackup: "
 #define PATH_MAX_HERE (PG_PATH_MAX + 32)
 

@@ -1,7 +1,7 @@
 /*
  * pg_diverged.h - commits that the cluster's history lacks are kept before their data are replaced.
  *
- * habackup counts and saves them, as PostgreSQL's user; tools/habackup/cases.h has the files.
+ * habackup counts and saves them, as PostgreSQL's user; tools/habackup/wal/cases.h has the files.
  *
  * Blocks for a small file of each case.
  */

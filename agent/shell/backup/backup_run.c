@@ -91,7 +91,7 @@ make_drill_directory(const struct config *c, const char *path, struct err *err)
     return rc;
 }
 
-/* A descriptor with the seed of this attempt's key (tools/habackup/key.h), or -1. */
+/* A descriptor with the seed of this attempt's key (tools/habackup/backup/key.h), or -1. */
 static int
 open_seed(const struct agent *agent, const struct backup_job *job)
 {

@@ -188,7 +188,7 @@ end_guard(void)
 }
 
 /* A commit record does not say that its client was told before any standby had it. A message in the
- * same transaction says so to tools/habackup/commits.c. Autovacuum tells nobody. */
+ * same transaction says so to tools/habackup/wal/commits.c. Autovacuum tells nobody. */
 static void
 mark_unwaited_commit(void)
 {

@@ -111,9 +111,11 @@ SLEEPS = ["sleep", "usleep", "nanosleep", "clock_nanosleep"]
 EXCEPTIONS = {
     ("sleep", "store/disk/lock.c"): "waits for a lock before there is a loop",
     ("sleep", "fence/ha_fence/lease/gate.c"): "a signal handler has nothing else to wait with",
-    ("sleep", "tools/habackup/reading.c"): "a server does not tell when it has become idle",
-    ("sleep", "tools/habackup/room.c"): "a file system does not tell when it fills",
-    ("sleep", "tools/habackup/recovery.c"): "PostgreSQL says only in a file that it is ready",
+    ("sleep", "tools/habackup/bootstrap/reading.c"):
+        "a server does not tell when it has become idle",
+    ("sleep", "tools/habackup/bootstrap/room.c"): "a file system does not tell when it fills",
+    ("sleep", "tools/habackup/bootstrap/recovery.c"):
+        "PostgreSQL says only in a file that it is ready",
     ("sleep", "tools/hapool/pgpool/client_preload.c"): "lets another process win the race",
     ("parameters", "fence/ha_fence/lease/commit.c"): "PostgreSQL's hook has eight",
     ("parameters", "fence/ha_fence/status/changes.c"): "the same hook",

@@ -10,7 +10,7 @@
 #include "agent/core/backup/backup_step.h"
 #include "tests/unit/fuzz/fuzz.h"
 #include "tests/unit/fuzz/scratch.h"
-#include "tools/habackup/catalog.h"
+#include "tools/habackup/catalog/catalog.h"
 
 static void
 read_repository(const char *info, const char *paths, const char *history)

@@ -7,7 +7,7 @@
 
 #include "tests/unit/fuzz/fuzz.h"
 #include "tests/unit/fuzz/scratch.h"
-#include "tools/habackup/cause.h"
+#include "tools/habackup/backup/cause.h"
 
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)

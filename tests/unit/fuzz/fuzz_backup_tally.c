@@ -8,7 +8,7 @@
 #include "base/require.h"
 #include "tests/unit/fuzz/fuzz.h"
 #include "tests/unit/fuzz/scratch.h"
-#include "tools/habackup/tally.h"
+#include "tools/habackup/backup/tally.h"
 
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)

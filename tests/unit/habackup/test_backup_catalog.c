@@ -12,9 +12,9 @@
 
 #include <cmocka.h>
 
-#include "tools/habackup/catalog.h"
-#include "tools/habackup/damage.h"
-#include "tools/habackup/databases.h"
+#include "tools/habackup/catalog/catalog.h"
+#include "tools/habackup/catalog/databases.h"
+#include "tools/habackup/health/damage.h"
 
 #define BACKUP(label, segment, start, stop, at)                                                    \
     "{\"label\":\"" label "\",\"type\":\"full\",\"database\":{\"id\":1},\"archive\":{\"start\":"   \

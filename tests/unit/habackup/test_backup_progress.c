@@ -11,7 +11,7 @@
 
 #include "agent/postgres/process/pg_progress.h"
 #include "base/err.h"
-#include "tools/habackup/tally.h"
+#include "tools/habackup/backup/tally.h"
 
 #define DETAIL "2026-01-01 00:00:00.000 P01 DETAIL: "
 #define MB (1 << 20)
