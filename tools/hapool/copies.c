@@ -8,8 +8,8 @@
 #include "base/memory.h"
 #include "base/system/clock.h"
 #include "base/text.h"
-#include "tools/hapool/pgpool/scram.h"
-#include "tools/hapool/pgpool/users.h"
+#include "tools/hapool/pgpool/access/scram.h"
+#include "tools/hapool/pgpool/access/users.h"
 
 #define TURN_MS 20
 #define ROUNDS_MAX 100000 /* a role chooses its own count, and must not stall the loop */

@@ -11,7 +11,7 @@
 
 #include "fence/gateway_login.h"
 #include "fence/refusal_log.h"
-#include "tools/hapool/pgpool/request.h"
+#include "tools/hapool/pgpool/standby/request.h"
 #include "trust/secrets/pooler_login.h"
 
 #define FDS_MAX (1 << 20)

@@ -116,7 +116,7 @@ EXCEPTIONS = {
     ("sleep", "tools/habackup/bootstrap/room.c"): "a file system does not tell when it fills",
     ("sleep", "tools/habackup/bootstrap/recovery.c"):
         "PostgreSQL says only in a file that it is ready",
-    ("sleep", "tools/hapool/pgpool/client_preload.c"): "lets another process win the race",
+    ("sleep", "tools/hapool/pgpool/socket/client_preload.c"): "lets another process win the race",
     ("parameters", "fence/ha_fence/lease/commit.c"): "PostgreSQL's hook has eight",
     ("parameters", "fence/ha_fence/status/changes.c"): "the same hook",
     ("parameters", "fence/ha_fence/standby/fresh.c"): "the same hook",

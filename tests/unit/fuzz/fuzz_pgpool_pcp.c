@@ -9,7 +9,7 @@
 
 #include "base/require.h"
 #include "tests/unit/fuzz/fuzz.h"
-#include "tools/hapool/pgpool/table_pcp.h"
+#include "tools/hapool/pgpool/pcp/table_pcp.h"
 
 #define NODES 3
 

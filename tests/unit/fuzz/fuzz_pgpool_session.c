@@ -10,9 +10,9 @@
 
 #include "base/require.h"
 #include "tests/unit/fuzz/fuzz.h"
-#include "tools/hapool/pgpool/copy_preload.h"
-#include "tools/hapool/pgpool/intent.h"
 #include "tools/hapool/pgpool/preload.h"
+#include "tools/hapool/pgpool/sql/copy_preload.h"
+#include "tools/hapool/pgpool/sql/intent.h"
 
 #define READY "Z\0\0\0\5I"
 

@@ -9,7 +9,7 @@
 
 #include "tests/unit/fuzz/fuzz.h"
 #include "tests/unit/fuzz/scratch.h"
-#include "tools/hapool/pgpool/users.h"
+#include "tools/hapool/pgpool/access/users.h"
 
 static struct hapool_config lenient;
 

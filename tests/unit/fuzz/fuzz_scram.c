@@ -8,7 +8,7 @@
 
 #include "base/require.h"
 #include "tests/unit/fuzz/fuzz.h"
-#include "tools/hapool/pgpool/scram.h"
+#include "tools/hapool/pgpool/access/scram.h"
 
 #define SALT "s=c2FsdA==,i=1"
 #define KEY "WG5d8oPm3OtcPnkdi4Uo7BkeZkBFzpcXkuLmtbsT4qY="

@@ -13,8 +13,8 @@
 
 #include "base/require.h"
 #include "tests/lib/chance.h"
-#include "tools/hapool/pgpool/conversation.h"
-#include "tools/hapool/pgpool/intent.h"
+#include "tools/hapool/pgpool/sql/conversation.h"
+#include "tools/hapool/pgpool/sql/intent.h"
 
 #define STEPS 120
 

@@ -17,8 +17,8 @@
 
 #include "tools/hapool/driver.h"
 #include "tools/hapool/env.h"
+#include "tools/hapool/pgpool/access/users.h"
 #include "tools/hapool/pgpool/pgpool.h"
-#include "tools/hapool/pgpool/users.h"
 
 static struct hapool_config lenient;
 

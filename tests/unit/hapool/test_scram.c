@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "tools/hapool/pgpool/scram.h"
+#include "tools/hapool/pgpool/access/scram.h"
 
 #define CLIENT_NONCE "rOprNGfwEbeRWgbNEkqO"
 #define SERVER_NONCE "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0"
