@@ -14,7 +14,7 @@ hand_over_upgrade() {
         [ -e "$here/../upgrade.Dockerfile" ] ||
             die "${option[name]}: these release files cannot upgrade PostgreSQL, so nothing was changed. To build" \
                 "suitable ones, run: tools/make-release images --postgres MAJOR"
-    elif [ -e upgrade.Dockerfile ] && [ -e deploy/lib/upgrade.sh ]; then
+    elif [ -e upgrade.Dockerfile ] && [ -e deploy/hawser ]; then
         option[name]=''
         hand_over_to_new_release "$@"
     fi
