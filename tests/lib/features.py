@@ -95,6 +95,8 @@ IN_CI = {
         "gateway wrong_pcp_messages_change_nothing"],
     "a pooled connection and a limit": [
         "gateway one_client_passes_a_limit_of_one_whichever_gateway_it_has_used_before"],
+    "the activity of any text": ["findings no_statement_and_no_name_hides_another"],
+    "users' texts in a dump": ["backup a_dump_keeps_texts_that_look_like_advice"],
     "a reused connection": [
         "gateway seeded_pairs_of_sessions_find_nothing_of_each_other",
         "gateway only_state_that_outlasts_the_reset_costs_the_pooled_connection",
