@@ -1,5 +1,6 @@
 #include "base/command_name.h"
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <string.h>
 
@@ -123,7 +124,7 @@ look_up(const char *literal, char doubled)
         }
     }
     const size_t size = key_size + write_named(literal, doubled, NULL);
-    const size_t end = pool_used += size;
+    const size_t end = atomic_fetch_add(&pool_used, size) + size;
     const size_t slot = n_entries++;
 
     if (end > sizeof pool || slot >= ENTRIES_MAX) {

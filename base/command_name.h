@@ -27,7 +27,7 @@
 #define NAMED_LATER(literal) literal
 
 /* Call it before any thread starts. NULL, "" and a name that is too long all mean hactl. */
-void command_name_set(const char *name);
+void command_name_set(const char *text);
 
 const char *command_name(void);
 
