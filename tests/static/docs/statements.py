@@ -13,7 +13,7 @@ MAP = "docs/internals/architecture.md"
 VARIABLE = re.compile(r"(?<![\w$])((?:HA|HAPOOL|HAWSER|POSTGRES|POSTGRESQL|PGPOOL|PCP)"
                       r"_[A-Z][A-Z0-9_]*)\b(?![*_])")
 # Whatever reads variables: the agent, the gateway container, the deploy script, the images.
-READERS = ["agent/shell", "agent/config", "tools", "deploy", "tests/platform/swarm",
+READERS = ["agent/shell", "agent/config", "tools", "deploy", "dev", "tests/platform/swarm",
            "tests/cluster/gateway", "tests/cluster/backup", "Dockerfile", "demo"]
 # What a document quotes as a mistake.
 MISTAKES = {"HA_FAILOVR", "POSTGRESQL_CONFIG"}
