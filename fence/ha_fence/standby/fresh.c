@@ -34,6 +34,7 @@
 #include "utils/wait_event.h"
 #endif
 
+#include "fence/ha_fence/access/admission.h"
 #include "fence/ha_fence/access/replicator.h"
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/standby/asker.h"
@@ -92,10 +93,13 @@ verdict_now(void)
     return kept.is_set ? kept.verdict : verdict;
 }
 
+/* A gateway reads only what a login needs. Without a primary it gets the roles that this server
+ * itself checks a login against, or not even a client that accepts old data could connect. */
 static bool
 is_in_doubt(void)
 {
-    return standby_reads == READS_FRESH && verdict_now() != VERDICT_FRESH && RecoveryInProgress();
+    return standby_reads == READS_FRESH && verdict_now() != VERDICT_FRESH && RecoveryInProgress() &&
+           !(verdict_now() == VERDICT_NO_PRIMARY && fence_is_gateway_role(MyProcPort->user_name));
 }
 
 static const char *
