@@ -40,12 +40,14 @@ shares_majority_with_holder(const struct core *core, uint64_t linked)
     return !s->is_opened && !s->is_vacant && sync_size(linked & of_holder) >= core_majority(core);
 }
 
-/* Only members with a link to the leader can use the log, and the holder needs it most. Without a
- * majority nobody can lead. */
+/* Only members with a link to the leader can use the log, and the holder needs it most, unless it
+ * has given up its reign and cannot get another one. Without a majority nobody can lead. */
 static unsigned
 worth_of(const struct core *core, uint64_t linked)
 {
-    const bool has_holder = (linked & sync_bit(&core->state, core->state.holder)) != 0;
+    const struct state *s = &core->state;
+    const bool has_holder = (linked & sync_bit(s, s->holder)) != 0 &&
+                            (!s->is_vacant || links_may_reach_majority(core, s->holder));
 
     if (sync_size(linked) < core_majority(core)) {
         return 0;

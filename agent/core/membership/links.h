@@ -32,6 +32,10 @@ links_hears(const struct core *core, const struct status *listener, const struct
 /* The same in both directions. */
 bool links_connect(const struct core *core, const struct status *a, const struct status *b);
 
+/* False if the reports show that this voter has too few links for a majority. Those of the other
+ * members count too, so a member that does not hear the voter comes to the same result. */
+bool links_may_reach_majority(const struct core *core, uint64_t id);
+
 /* This member has long not heard that voter, and another one hears it. */
 bool links_is_only_heard_by_others(const struct core *core, uint64_t id);
 
