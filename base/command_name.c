@@ -1,6 +1,5 @@
 #include "base/command_name.h"
 
-#include <stdatomic.h>
 #include <stdbool.h>
 #include <string.h>
 
@@ -17,7 +16,7 @@ static bool is_script;
 /* An entry is the character that the name has doubled, then the literal, then the result. Worker
  * threads also write messages. If two of them add the same literal, one entry is never found. */
 static char pool[512 * 1024];
-static _Atomic size_t pool_used;
+static size_t pool_used;
 static const char *_Atomic entries[ENTRIES_MAX];
 static _Atomic size_t n_entries;
 
@@ -124,7 +123,7 @@ look_up(const char *literal, char doubled)
         }
     }
     const size_t size = key_size + write_named(literal, doubled, NULL);
-    const size_t end = atomic_fetch_add(&pool_used, size) + size;
+    const size_t end = __atomic_add_fetch(&pool_used, size, __ATOMIC_SEQ_CST);
     const size_t slot = n_entries++;
 
     if (end > sizeof pool || slot >= ENTRIES_MAX) {
