@@ -124,7 +124,10 @@ def a_client_may_read_nothing_for_minutes_and_its_loss_is_still_noticed(_run, la
             sock.getsockopt(socket.IPPROTO_TCP, TCP_RTO_MAX_MS)
         except OSError as error:
             raise Skip("before Linux 6.15, such a client is probed only every 2 minutes") from error
-    machine = lab.gateways[1]
+    machine, haproxy = lab.gateways[1], lab.haproxies[0]
+    haproxy.exec("sysctl", "-q", "-w", "net.ipv4.tcp_rto_max_ms=3000")  # as the manual advises
+    haproxy.power_off()
+    haproxy.start()
     with Holders(lab) as holders:
         paused = holders.open(doors_over(lab, machine), ["not reading"])
         let_pass(150)
