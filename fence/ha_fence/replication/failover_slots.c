@@ -132,7 +132,9 @@ fence_failover_slots_care(void)
     if (n_calls == 0) {
         before_shmem_exit(record_final_positions, 0);
     }
-    if (convert_all() | (n_calls++ % REPEAT_EVERY == 0)) {
+    const bool is_due = n_calls++ % REPEAT_EVERY == 0;
+
+    if (convert_all() || is_due) {
         (void)fence_slot_record_write(SLOT_RECORD_PERIODIC);
     }
 }
