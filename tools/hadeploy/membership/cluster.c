@@ -184,7 +184,7 @@ plan_other_members(struct deployment *d)
     const char *loss = status_loss(d->status);
 
     d->has_other_members = true;
-    d->needs_restart = picture_int(d->status, "level.in_force") < LEVEL_POSITION;
+    d->needs_restart = picture_int(d->status, "level.in_force") == 0;
     d->loss = loss != NULL ? loss : loss_by_lists(d);
     /* New nodes may be a majority of the list, and would found a cluster of their own. */
     if (*picture_text(d->status, "cluster_id") != '\0' || is_declared(&d->swarm)) {

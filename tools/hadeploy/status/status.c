@@ -9,7 +9,6 @@
 #include "tools/hactl/membership/members.h"
 #include "tools/hactl/membership/members_loss.h"
 #include "tools/hactl/output/progress.h"
-#include "tools/hactl/status/older.h"
 #include "tools/hadeploy/hadeploy.h"
 
 /* The addresses of one list of members that the other lacks. */
@@ -69,7 +68,7 @@ bool
 status_ignores_restore(const json_t *status)
 {
     EACH(item, json_object_get(status, "drift")) {
-        if (picture_int(item, "rule") == RULE_RESTORE_IGNORED || older_says_restore_ignored(item)) {
+        if (picture_int(item, "rule") == RULE_RESTORE_IGNORED) {
             return true;
         }
     }

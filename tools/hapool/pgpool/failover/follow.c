@@ -227,7 +227,7 @@ close_without_primary(const struct hapool_config *config,
         return true;
     }
     since = !is_lacking ? 0 : since != 0 ? since : now;
-    const bool is_closed = is_lacking && pgpool_is_one_server(config, fact) &&
+    const bool is_closed = is_lacking && !config->is_balancing &&
                            (config->port_read != 0 || now - since < config->wait_ms);
 
     admission_close(admission,
@@ -276,7 +276,7 @@ hapool_follow(const struct hapool_config *config,
         patience->since = 0;
         return LOOK_MS;
     }
-    view.is_one_server = pgpool_is_one_server(config, fact);
+    view.is_one_server = !config->is_balancing;
     view.read_port = config->port_read;
     patience->is_settled = is_settled(&view, fact->primary);
     if (hapool_next(patience, config, fact, &view, clock_ms(), &plan)) {

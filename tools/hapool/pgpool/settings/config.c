@@ -224,12 +224,6 @@ pgpool_interpreting_setting(const struct hapool_config *config, enum pgpool_kind
     return config->is_preloading ? NULL : "HAPOOL_PRELOAD=off";
 }
 
-bool
-pgpool_is_one_server(const struct hapool_config *config, const struct hapool_fact *fact)
-{
-    return !config->is_balancing && fact->level >= GATEWAY_ONE_SERVER_LEVEL;
-}
-
 /* That limit acts only while Pgpool itself waits in a graceful PCP command. */
 bool
 pgpool_has_table(const struct hapool_config *config)

@@ -179,8 +179,8 @@ hapool_render_note_role(const struct hapool_config *config, const struct hapool_
 {
     const unsigned before = search_seconds(config);
 
-    is_search_vain = pgpool_is_one_server(config, fact) || fact->has_standby_leader ||
-                     (is_search_vain && !fact->is_opened);
+    is_search_vain =
+        !config->is_balancing || fact->has_standby_leader || (is_search_vain && !fact->is_opened);
     return search_seconds(config) != before;
 }
 
@@ -385,7 +385,7 @@ render_passfiles(const struct hapool_config *c, struct err *err)
 uint32_t
 pgpool_first_nodes(const struct hapool_config *c, const struct hapool_fact *fact)
 {
-    const bool is_one_server = pgpool_is_one_server(c, fact);
+    const bool is_one_server = !c->is_balancing;
     uint32_t nodes = aim_node(c, fact->primary);
 
     for (unsigned i = 0; i < c->n_nodes; i++) {

@@ -92,7 +92,7 @@ read_port_follow(const struct hapool_config *config,
     routes.gone = aim->gone;
     relay_route(config, routes);
     if (fact->reign != 0) {
-        relay_route_cancels(pgpool_is_one_server(config, fact) ? NULL : &fact->peers);
+        relay_route_cancels(!config->is_balancing ? NULL : &fact->peers);
     }
     if (config->port_read != 0 && announced != routes.preferred) {
         announced = routes.preferred;

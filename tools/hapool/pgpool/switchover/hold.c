@@ -13,7 +13,7 @@ is_in_force(const struct pgpool_hold *hold,
             const struct hapool_fact *fact,
             int64_t now)
 {
-    const bool has_readers = config->port_read == 0 || !pgpool_is_one_server(config, fact);
+    const bool has_readers = config->port_read == 0 || config->is_balancing;
     const int64_t away_ms = now - hold->served_at;
 
     return config->can_hold && fact->hold_id != 0 && now < fact->hold_until &&
