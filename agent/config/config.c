@@ -245,15 +245,6 @@ read_statement_reserve(struct config *out, struct err *err)
     return HA_OK;
 }
 
-/* The default depends on the cluster's origin, which only the core knows. */
-static int
-read_scrub_every(struct config *out, struct err *err)
-{
-    (void)err;
-    out->core.has_scrub_every = config_env("HA_SCRUB_EVERY") != NULL;
-    return HA_OK;
-}
-
 static int
 check_sync_count(struct config *out, struct err *err)
 {

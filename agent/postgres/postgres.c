@@ -508,9 +508,15 @@ postgres_set_slots(struct postgres *pg, const struct pg_slots *wish)
 }
 
 void
-postgres_set_origin(struct postgres *pg, enum origin origin)
+postgres_settle_slots(struct postgres *pg, bool is_settled)
 {
-    pg_settings_origin(pg, origin);
+    pg_settings_settle_slots(pg, is_settled);
+}
+
+bool
+postgres_has_slot_choice(const struct postgres *pg)
+{
+    return pg_user_conf_get(pg->user_conf, PG_USER_CONF_GIVE_UP_SLOTS) != NULL;
 }
 
 void

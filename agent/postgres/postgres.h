@@ -100,8 +100,11 @@ void postgres_watch(struct postgres *pg, bool is_watched);
 /* Which members' replication slots are kept; before the first call none is made or dropped. */
 void postgres_set_slots(struct postgres *pg, const struct pg_slots *wish);
 
-/* The release that the cluster came from, whose defaults stay. */
-void postgres_set_origin(struct postgres *pg, enum origin origin);
+/* Whether the settings say all about users' slots. Until they do, no such slot is given up. */
+void postgres_settle_slots(struct postgres *pg, bool is_settled);
+
+/* Whether this server's own settings or the declared ones have hawser.give_up_slots. */
+bool postgres_has_slot_choice(const struct postgres *pg);
 
 /* How it replays as a standby: at once in a running server, and at each start. */
 void postgres_set_replay(struct postgres *pg, uint32_t delay_ms, bool is_aside);

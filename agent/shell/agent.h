@@ -39,6 +39,7 @@
 #define AGENT_TOKEN_DOCUMENT (AGENT_REPLIES_MAX + 2) /* agent->edit waits */
 #define AGENT_TOKEN_SCHEDULE (AGENT_REPLIES_MAX + 3) /* a proposal of schedule.c */
 #define AGENT_TOKEN_SCHEDULED_RESTART (AGENT_REPLIES_MAX + 4)
+#define AGENT_TOKEN_MIGRATION (AGENT_REPLIES_MAX + 5)
 #define AGENT_TOKEN_BACKUP (AGENT_REPLIES_MAX + 9) /* a proposal of backup.c */
 #define AGENT_LOCK_FILE "lock"                     /* in the state directory */
 #define AGENT_SIGNALS_MAX 64

@@ -27,6 +27,7 @@
 #include "agent/shell/room.h"
 #include "agent/shell/schedule.h"
 #include "agent/shell/settings/document_edit.h"
+#include "agent/shell/upgrade/migration.h"
 #include "base/memory.h"
 #include "base/reason.h"
 #include "raft/election.h"
@@ -485,6 +486,8 @@ run_reply(struct agent *agent, const struct effect *e)
         document_on_reply(agent, &outcome);
     } else if (e->reply.token == AGENT_TOKEN_SCHEDULE) {
         agent_schedule_on_proposed(agent, e->reply.rc);
+    } else if (e->reply.token == AGENT_TOKEN_MIGRATION) {
+        agent_migration_on_proposed();
     } else if (e->reply.token == AGENT_TOKEN_BACKUP) {
         agent_backup_on_proposed(agent, e->reply.rc);
     } else if (e->reply.token == AGENT_TOKEN_SCHEDULED_RESTART) {

@@ -7,6 +7,7 @@
 #include "agent/shell/beat.h"
 #include "agent/shell/failover/diverged.h"
 #include "agent/shell/slots_lost.h"
+#include "agent/shell/upgrade/migration.h"
 #include "base/command_name.h"
 #include "base/memory.h"
 #include "base/system/clock.h"
@@ -68,9 +69,7 @@ step(struct agent *agent, const struct event *event)
     agent_diverged_follow(agent);
     agent_slots_lost_follow(agent);
     agent_follow_standbys(agent);
-    if (agent->postgres != NULL) { /* before a start among the effects */
-        postgres_set_origin(agent->postgres, state_origin(&agent->core.state));
-    }
+    agent_migration_follow(agent);
     beat_follow(agent);
     api_figures_observe(&agent->figures, &agent->core, &e, &agent->effects);
     agent->run_effects(agent, &agent->effects);

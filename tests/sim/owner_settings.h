@@ -23,6 +23,7 @@ static const struct core_config OWNER_SETTINGS = {
     .on_stop = ON_STOP_HANDOVER,
     .pause_ms = 5000,
     .boot_grace_ms = 15000,
+    .scrub_every_s = 7 * 86400,
     .level_pause_ms = 600000,
     .sick_ms = 10000,
     .start_ms = 60000,

@@ -10,26 +10,16 @@
 #include "store/state/upgrade.h"
 
 #define DAY_S 86400
-#define DEFAULT_EVERY_S (7 * DAY_S)
 #define REST_MS 2000 /* a standby that waits for this scrub has heard of its end by then */
 #define REST_AFTER_FAILURE_MS 600000
 #define CANCEL_MS (DAY_S * 1000)
 
 /* ---- the need ---- */
 
-static uint32_t
-interval_s(const struct core *core)
-{
-    if (core->config.has_scrub_every) {
-        return core->config.scrub_every_s;
-    }
-    return state_origin(&core->state) == ORIGIN_NEW ? DEFAULT_EVERY_S : 0;
-}
-
 static bool
 is_scheduled(const struct core *core)
 {
-    const uint64_t every_s = interval_s(core);
+    const uint64_t every_s = core->config.scrub_every_s;
     const uint64_t now_s = core->wall_ms / 1000;
     const uint64_t since_s = core->pg.scrub.since_s;
     /* A pass that a wrong clock has dated into the future must not hold up all later scrubs. */

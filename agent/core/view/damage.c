@@ -41,6 +41,5 @@ damage_is_accepted(const struct core *core)
 bool
 damage_is_healed(const struct core *core)
 {
-    return core->config.heal == HEAL_SETTING_DEFAULT ? state_origin(&core->state) == ORIGIN_NEW
-                                                     : core->config.heal == HEAL_SETTING_ON;
+    return core->config.heal != HEAL_SETTING_OFF;
 }

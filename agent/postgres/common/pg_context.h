@@ -73,7 +73,7 @@ struct pg_settings {
     char follow[HA_ADDRESS_MAX]; /* whom the file names as the upstream; "" = nobody */
     unsigned slot_keep_mb;       /* default of max_slot_wal_keep_size; 0 = no limit */
     unsigned user_keep_mb;       /* the same, to end a slot of a user: pg_slots_drop.c */
-    uint8_t origin;              /* enum origin */
+    bool are_slots_settled;      /* postgres_settle_slots() */
     bool is_feedback_suspended;  /* pg_feedback.c */
     uint32_t delay_ms;           /* of the tag `delay`; 0 = none */
     bool is_aside;               /* it is tagged `delay` or `upstream` */

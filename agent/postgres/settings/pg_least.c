@@ -9,12 +9,12 @@
  */
 #include "agent/postgres/settings/pg_least.h"
 
-#include <dirent.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "agent/postgres/common/pg_close.h"
 #include "agent/postgres/common/pg_context.h"
@@ -29,9 +29,7 @@
 
 /* And as many slots. A base backup takes two of each, and all members may need one at once. One
  * figure for any number of members, because a change of it restarts the servers. */
-#define SENDERS (SENDERS_OF_VOTERS + 2UL * HA_MEMBERS_MAX)
-/* What 0.1.0 gave a cluster without readers. It keeps that: an update restarts no standby twice. */
-#define SENDERS_OF_VOTERS 16UL
+#define SENDERS (16UL + 2UL * HA_MEMBERS_MAX)
 
 #define LOOK_AGAIN_MS 5000
 
@@ -313,43 +311,13 @@ pg_least_on_look(struct postgres *pg, bool is_paused, const uint32_t running[PG_
     }
 }
 
-/* The slots of readers outlast READER_IPS, and a server does not start with more than it allows. */
-static bool
-has_slots_of_readers(const struct postgres *pg)
-{
-    char path[PATH_MAX];
-    unsigned n = 0;
-    DIR *dir;
-
-    (void)snprintf(path, sizeof path, "%s/pg_replslot", pg->config.pgdata);
-    dir = opendir(path);
-    if (dir == NULL) {
-        return false;
-    }
-    for (const struct dirent *e = readdir(dir); e != NULL; e = readdir(dir)) {
-        n += strncmp(e->d_name, "hawser_", strlen("hawser_")) == 0;
-    }
-    (void)closedir(dir);
-    return n > HA_VOTERS_MAX;
-}
-
-static unsigned long
-enough(const struct postgres *pg, unsigned long n)
-{
-    const bool has_readers = pg->config.has_readers || has_slots_of_readers(pg);
-    const bool has_few = pg->least->control[pg_least_index("max_wal_senders")] == SENDERS_OF_VOTERS;
-    const unsigned long least = has_few && !has_readers ? SENDERS_OF_VOTERS : SENDERS;
-
-    return n > least ? n : least;
-}
-
 void
 pg_least_add_senders(const struct postgres *pg, struct pg_text *text)
 {
     pg_text_add(text,
                 "max_wal_senders = %lu\nmax_replication_slots = %lu\n",
-                enough(pg, pg->adopted->max_wal_senders),
-                enough(pg, pg->adopted->max_replication_slots));
+                MAX(SENDERS, pg->adopted->max_wal_senders),
+                MAX(SENDERS, pg->adopted->max_replication_slots));
 }
 
 void

@@ -79,24 +79,22 @@ pg_settings_cap_user_slots(struct postgres *pg, unsigned keep_mb)
 }
 
 void
-pg_settings_origin(struct postgres *pg, enum origin origin)
+pg_settings_settle_slots(struct postgres *pg, bool is_settled)
 {
-    pg->settings.origin = (uint8_t)origin;
+    pg->settings.are_slots_settled = is_settled;
 }
 
-/* 0.3.0 promised to keep slots. A max_slot_wal_keep_size of the operator's has always been the only
- * limit, even if it is -1. Settings that are being judged may be about to say `off`. */
+/* A max_slot_wal_keep_size of the operator's is the only limit, even if it is -1. Settings that are
+ * being judged may be about to say `off`. */
 bool
 pg_settings_gives_up_slots(const struct postgres *pg)
 {
     const char *declared = pg_user_conf_get(pg->user_conf, PG_USER_CONF_GIVE_UP_SLOTS);
 
-    if (pg->settings.origin == ORIGIN_UNKNOWN || pg->declared->is_judging) {
+    if (!pg->settings.are_slots_settled || pg->declared->is_judging) {
         return false;
     }
-    return declared != NULL
-               ? !pg_user_conf_is_off(declared)
-               : pg->settings.origin != ORIGIN_0_3_0 && !pg->adopted->wal.has_slot_limit;
+    return declared != NULL ? !pg_user_conf_is_off(declared) : !pg->adopted->wal.has_slot_limit;
 }
 
 static int

@@ -24,7 +24,7 @@ void pg_settings_cap_slots(struct postgres *pg, unsigned keep_mb);
 void pg_settings_cap_user_slots(struct postgres *pg, unsigned keep_mb);
 void pg_settings_suspend_feedback(struct postgres *pg, bool is_suspended);
 
-void pg_settings_origin(struct postgres *pg, enum origin origin);
+void pg_settings_settle_slots(struct postgres *pg, bool is_settled);
 
 /* Whether a user's slot is given up before it fills the disk. */
 bool pg_settings_gives_up_slots(const struct postgres *pg);

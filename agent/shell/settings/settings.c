@@ -81,12 +81,6 @@ add_row(void *list, const struct pg_running_row *row)
     (void)json_array_append_new(list, o);
 }
 
-static bool
-is_founded_after_0_4_0(const struct state *state)
-{
-    return state->level > LEVEL_ORIGIN && state->came_from == 0;
-}
-
 static json_t *
 node_json(const struct agent *agent)
 {
@@ -105,7 +99,6 @@ node_json(const struct agent *agent)
     put_text(o, "name", agent->core.config.name);
     put_bool(o, "is_running", facts->run == PG_RUN_UP);
     put_u64(o, "version", facts->settings.version);
-    put_bool(o, "import_keeps_sizes", is_founded_after_0_4_0(&agent->core.state));
     put_text_or_null(o, "fault", fault);
     put_text_or_null(o, "refusal", refusal);
     (void)json_object_set_new(o, "settings", list);

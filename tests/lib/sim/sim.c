@@ -205,6 +205,7 @@ sim_init_node(struct sim *sim, unsigned i)
     memcpy(n->config.address, n->address, HA_ADDRESS_MAX);
     (void)snprintf(n->config.name, sizeof n->config.name, "node%u", i + 1);
     n->config.boot_grace_ms = 15000;
+    n->config.scrub_every_s = 7 * 86400;
     sim->is_member[i] = true;
 }
 

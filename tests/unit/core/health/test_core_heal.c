@@ -73,15 +73,6 @@ n_scrubs(unsigned i)
 }
 
 static void
-come_from_an_update(void)
-{
-    for (unsigned i = 0; i < 3; i++) {
-        lab.nodes[i].core.state.came_from = LEVEL_CONSENT;
-        assert_int_equal(state_origin(&lab.nodes[i].core.state), ORIGIN_0_3_0);
-    }
-}
-
-static void
 members_that_are_asked_scrub_one_at_a_time(void **state)
 {
     (void)state;
@@ -100,7 +91,6 @@ the_schedule_repeats_until_it_is_canceled(void **state)
 {
     (void)state;
     begin(FAILOVER_DECLARED, SYNC_OFF);
-    lab.nodes[1].core.config.has_scrub_every = true;
     lab.nodes[1].core.config.scrub_every_s = 60;
     pg_of(1)->scrub.facts.since_s = 1;
     run(140000);
@@ -112,14 +102,18 @@ the_schedule_repeats_until_it_is_canceled(void **state)
 }
 
 static void
-an_updated_cluster_neither_scrubs_nor_heals_until_it_is_told_to(void **state)
+scrubs_and_repairs_can_be_turned_off(void **state)
 {
     (void)state;
     begin(FAILOVER_AUTO, SYNC_OFF);
+    lab.nodes[2].core.config.scrub_every_s = 7 * 86400;
     pg_of(2)->scrub.facts.is_owed = true;
     run(1000);
     assert_int_equal(lab.nodes[2].core.scrub.need, SCRUB_NEED_SCHEDULE);
-    come_from_an_update();
+    for (unsigned i = 0; i < 3; i++) {
+        lab.nodes[i].core.config.scrub_every_s = 0;
+        lab.nodes[i].core.config.heal = HEAL_SETTING_OFF;
+    }
     pg_of(0)->has_bad_page = true;
     run(3000);
     assert_int_equal(lab.nodes[2].core.scrub.need, SCRUB_NEED_NONE);
@@ -268,7 +262,7 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(members_that_are_asked_scrub_one_at_a_time),
         cmocka_unit_test(the_schedule_repeats_until_it_is_canceled),
-        cmocka_unit_test(an_updated_cluster_neither_scrubs_nor_heals_until_it_is_told_to),
+        cmocka_unit_test(scrubs_and_repairs_can_be_turned_off),
         cmocka_unit_test(a_standby_is_copied_from_a_primary_that_has_just_passed),
         cmocka_unit_test(the_old_data_stay_until_the_copy_has_passed),
         cmocka_unit_test(a_copy_that_is_damaged_too_is_not_replaced_again),

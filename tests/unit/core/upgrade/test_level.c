@@ -118,15 +118,13 @@ a_cluster_remembers_the_release_that_it_came_from(void **unused)
 {
     static const struct {
         uint8_t levels[3];
-        enum origin origin;
+        uint8_t came_from;
     } ways[] = {
-        {{LEVEL_POSITION}, ORIGIN_BEFORE_0_3_0},
-        {{LEVEL_POSITION, LEVEL_ORIGIN}, ORIGIN_BEFORE_0_3_0},
-        {{LEVEL_POSITION, LEVEL_CONSENT, LEVEL_ORIGIN}, ORIGIN_0_3_0},
-        {{LEVEL_CONSENT}, ORIGIN_0_3_0},
-        {{LEVEL_ORIGIN}, ORIGIN_NEW},
-        {{LEVEL_ORIGIN, LEVEL_CURRENT}, ORIGIN_NEW},
-        {{LEVEL_CURRENT}, ORIGIN_NEW},
+        {{LEVEL_POSITION, LEVEL_CURRENT}, LEVEL_POSITION},
+        {{LEVEL_POSITION, LEVEL_CONSENT, LEVEL_CURRENT}, LEVEL_CONSENT},
+        {{LEVEL_CONSENT, LEVEL_ORIGIN, LEVEL_CURRENT}, LEVEL_CONSENT},
+        {{LEVEL_ORIGIN, LEVEL_CURRENT}, LEVEL_ORIGIN},
+        {{LEVEL_CURRENT}, 0},
     };
     static uint8_t bytes[SNAPSHOT_BYTES_MAX];
     static struct state back;
@@ -144,15 +142,8 @@ a_cluster_remembers_the_release_that_it_came_from(void **unused)
         const size_t len = snapshot_encode(&core.state, bytes, sizeof bytes);
 
         assert_int_equal(snapshot_decode(&back, bytes, len), HA_OK);
-        assert_int_equal(state_origin(&back), ways[w].origin);
-        assert_int_equal(back.came_from != 0, ways[w].levels[1] != 0);
-        if (core.state.level == LEVEL_ORIGIN) {
-            assert_int_equal(apply(COMMAND_LEVEL, NEXT), HA_OK);
-            assert_int_equal(state_origin(&core.state), ways[w].origin);
-        }
+        assert_int_equal(back.came_from, ways[w].came_from);
     }
-    state_init(&back);
-    assert_int_equal(state_origin(&back), ORIGIN_UNKNOWN);
 }
 
 /* Both are in the replicated state: a version that computes others has a different one. */
