@@ -14,8 +14,6 @@
 
 #define PATIENCE_US (30000LL * SIM_MS)
 
-static uint8_t level_at_force; /* 0 = there was none. A process runs one history. */
-
 static bool
 awaits_listing(uint16_t rule)
 {
@@ -142,7 +140,6 @@ force(struct sim *sim)
     if (e.request.is_failover) {
         faults_take_forced_voter(sim, at);
     }
-    level_at_force = at->core.state.level;
     type(at, e.request.is_failover ? "failover --force" : "recover", &e, REQUEST_RECOVER);
 }
 
@@ -283,8 +280,6 @@ operator_misses_standby(struct sim *sim)
     }
     picture_of_core(&picture, &governor->core, governor->core.now, governor->core.wall_ms);
     core_advise(&picture, false, &advice);
-    /* Such a log cannot hold a suspension, and the status asks to add a standby. */
-    const bool is_of_older_level = level_at_force != 0 && level_at_force < LEVEL_SUSPENSION;
 
     /* The standby to add is a configured member that has never joined. */
     const bool is_standby_asked_for = picture.n < governor->core.state.declaration.n_members &&
@@ -295,8 +290,7 @@ operator_misses_standby(struct sim *sim)
     return picture.leader != NULL &&
            (picture.leader->status.is_closed ||
             standstill_do_commits_wait(&picture.leader->status)) &&
-           advice.n_steps > 0 &&
-           (advice.steps[0].action == ACTION_START || is_of_older_level || is_standby_asked_for);
+           advice.n_steps > 0 && (advice.steps[0].action == ACTION_START || is_standby_asked_for);
 }
 
 bool

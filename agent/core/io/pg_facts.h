@@ -161,7 +161,7 @@ struct pg_lost_slots {
 
 /* This member's trial connections to the standbys: see agent/postgres/replication/pg_trial.h. */
 struct pg_trial_facts {
-    bool is_made;     /* false for a reader, and for an agent of an earlier release */
+    bool is_made;     /* false for a reader, and for an agent of 0.5.0 */
     uint64_t reached; /* the standbys that have recently accepted one; bit i = members[i] */
     /* Not sent: the first standby at which they keep failing, and the error; "" = none. */
     char failed_at[HA_ADDRESS_MAX];

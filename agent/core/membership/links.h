@@ -1,8 +1,8 @@
 /*
  * links.h - which voters reach each other.
  *
- * Each voter says whom it hears. A link works if both of its ends hear the other one. A member of
- * an earlier release, or with other members, cannot say so, and is taken to hear everybody.
+ * Each voter says whom it hears. A link works if both of its ends hear the other one. A member that
+ * knows other members cannot say so, and is taken to hear everybody.
  *
  * Pure.
  */

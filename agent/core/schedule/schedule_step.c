@@ -248,7 +248,7 @@ watch_other_restart(const struct picture *p, struct schedule_step *step)
     if (is_late(p, &step->schedule) && (m == NULL || (!m->is_fresh && !m->is_unwatched))) {
         miss(step, "its agent did not respond");
     } else if (overdue_s(p, &step->schedule) > 2 * (int64_t)SCHEDULE_GRACE_S) {
-        miss(step, "its agent did not run it, possibly because that agent is an older version");
+        miss(step, "its agent did not run it");
     }
 }
 

@@ -37,7 +37,7 @@ void
 tags_say(const struct core *core, struct status *status)
 {
     const struct core_config *config = &core->config;
-    /* As tags, so that earlier versions and the gateways also pass this server over. */
+    /* As tags, so that the gateways also pass this server over. */
     const bool is_closed = core->pg.rejects_clients;
     const bool is_damaged =
         damage_is_known(&core->pg) && core->pg.is_in_recovery && damage_spares_a_member(core);
