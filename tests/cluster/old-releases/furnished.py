@@ -16,11 +16,22 @@ DECLARED = (("settings", "set", "work_mem=8MB", "HA_MAX_LAG=32MB"),
             ("tags", "set", "n3", "rack=left"))
 
 
-def found(run, checkout, gateways=0):
-    """Commits wait for a standby, so that no failover may lose any."""
+def make_repository(run):
     repository = f"{run.dir}/repository"
     os.mkdir(repository)
     shutil.chown(repository, "postgres", "postgres")
+    return repository
+
+
+def wait_first_backup(lab):
+    wait_for("the first backup", lambda: all(
+        n.status().get("backups", {}).get("backup", {}).get("is_good") for n in lab.nodes),
+        120, every=0.5)
+
+
+def found(run, checkout, gateways=0):
+    """Commits wait for a standby, so that no failover may lose any."""
+    repository = make_repository(run)
     lab = GatewayLab(f"{run.dir}/c", gateways=gateways, failover="auto", env={
         "HA_SYNC": "on", "HA_BACKUP": repository, "POSTGRES_INITDB_ARGS": "--wal-segsize=1"})
     run.labs.append(lab)
@@ -30,8 +41,7 @@ def found(run, checkout, gateways=0):
     lab.start()
     clusters.wait_settled(lab)
     # Its record changes the document, which would refuse another change at that moment.
-    wait_for("the first backup", lambda: all(
-        n.status()["backups"].get("backup", {}).get("is_good") for n in lab.nodes), 120, every=0.5)
+    wait_first_backup(lab)
     for words in DECLARED:
         # The record of the first backup is in the same document, and may come in between.
         done = wait_for(f"{words[0]} to meet no other change", lambda words=words: (

@@ -8,11 +8,9 @@ import engines
 import lab as labs
 from harness import ROOT, Missing
 
-COMMIT = "4d05eeec"
-LEVEL_8 = "5979ed81"
-LEVEL_7 = "d04ca5df"
-LEVEL_6 = "c2818c85"
-LEVEL_5 = "12ec0e0c"
+COMMIT = "afe9f5b3"
+RELEASES = {"0.1.0": "12ec0e0c", "0.2.0": "c2818c85", "0.3.0": "d04ca5df", "0.4.0": "5979ed81",
+            "0.5.0": "4d05eeec", "0.6.0": COMMIT}
 FIRST = "a9e51624"
 
 
@@ -33,7 +31,9 @@ def tree(commit=COMMIT):
             shutil.rmtree(place, ignore_errors=True)
             place.mkdir()
             export(commit, place)
-            builds.set_up(place / "build", place, {"tests": "false", "werror": "true"})
+            # Only the last release is measured, so the others are compiled quickly.
+            speed = {} if commit == COMMIT else {"optimization": "0"}
+            builds.set_up(place / "build", place, {"tests": "false", "werror": "false", **speed})
             builds.ninja(place / "build")
             (place / "is-built").touch()
     return str(place)

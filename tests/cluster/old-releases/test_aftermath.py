@@ -6,7 +6,7 @@ import pytest
 import aftermath
 import mixed
 import release
-from harness import LabError, wait_for
+from harness import ROOT, LabError, wait_for
 
 STOPS_VACUUM = "c2818c85"
 
@@ -36,7 +36,9 @@ def test_the_end_check_fails_after_a_switchover_of_0_2_0_until_the_update(place)
         judge(lab, seconds=10)
 
     lab.haagent = new
-    mixed.update(lab, lab.nodes, new)
-    wait_for("the declared primary", lambda: n2 in lab.writable(), 60)
+    for node in lab.nodes:
+        node.power_off()
+    release.use(lab, ROOT)
+    lab.start()
     lab.wait_healthy()
     judge(lab)

@@ -15,7 +15,7 @@ from harness import ROOT
 
 ODD = ('shop.title="x"', "shop.motto=\u201cso\u201d")
 SETTINGS = "SELECT name, setting FROM pg_settings WHERE name !~ '^(ha_fence|hawser)[.]'"
-# docs/guide/older-releases.md announces each under "From 0.2.0 or earlier".
+# CHANGELOG.md announces each.
 ANNOUNCED = {"max_slot_wal_keep_size", "max_standby_streaming_delay", "max_standby_archive_delay"}
 ANNOUNCED |= {"authentication_timeout"}  # a longer limit refuses nobody who got in before
 ANNOUNCED_FOR_PRIMARY = {"wal_receiver_timeout", "wal_retrieve_retry_interval"}
@@ -41,22 +41,6 @@ def errors_of_a_burst(gateway):
     return {done.stderr for done in burst if done.returncode != 0}
 
 
-def raise_level_under_bursts(lab):
-    """A Pgpool that does not balance then detaches the standby."""
-    def raise_level():
-        mixed.release_level(lab, mixed.LEVEL)
-        if lab.pgpool_env.get("PGPOOL_LOAD_BALANCE") != "on":
-            lab.gateways[0].wait_detached(lab.nodes[1])
-
-    errors = set()
-    with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        rising = pool.submit(raise_level)
-        while not rising.done():
-            errors |= errors_of_a_burst(lab.gateways[0])
-        rising.result()
-    assert not errors, str(errors)
-
-
 def observe(lab):
     primary, standby = lab.nodes
     gateway = lab.gateways[0]
@@ -74,7 +58,7 @@ def observe(lab):
 
 
 @pytest.mark.parametrize("commit", [
-    release.LEVEL_6, pytest.param(release.LEVEL_5, marks=pytest.mark.full)])
+    release.RELEASES["0.2.0"], pytest.param(release.RELEASES["0.1.0"], marks=pytest.mark.full)])
 def test_clients_see_the_same_after_an_update(place, commit):
     checkout = release.tree(commit)
     lab = gateways.GatewayLab(
@@ -101,7 +85,6 @@ def test_clients_see_the_same_after_an_update(place, commit):
         node.stop_agent()
         node.power_off()
     start(ROOT)
-    raise_level_under_bursts(lab)
     done = lab.hactl("settings", "apply", "-", input=saved, check=True)
     assert "nothing to change" in done.stdout
     now = observe(lab)

@@ -13,7 +13,7 @@ import docker_model
 import release
 from harness import ROOT
 
-RELEASES = (release.FIRST, release.LEVEL_5, release.LEVEL_6)
+RELEASES = (release.FIRST, release.RELEASES["0.1.0"], release.RELEASES["0.2.0"])
 ENV_PY = "STACK='inv'\nPOSTGRES_PRIMARY_NODE='node2'\nPORT_DATABASE='5433'\nFQDN='example.org'\n"
 # Examples that need files or nodes which are not here, or are not of a hawser.env.
 ELSEWHERE = re.compile(r"\w+_(FILE|DIR|IPS|SCRIPTS|HOOKS|NODE)$|VIP_|POSTGRES_HOST$|HA_LISTEN")
@@ -129,27 +129,27 @@ def compare(commit, tree, lines, env_py="", base="deploy/hawser.env"):
 @pytest.fixture
 def tree(commit, tmp_path):
     """From 0.2.0 on, the script needs a program of its release."""
-    if commit in (release.LEVEL_6, release.LEVEL_7, release.LEVEL_8, release.COMMIT):
+    if commit not in RELEASES[:2]:
         return pathlib.Path(release.tree(commit))
     release.export(commit, tmp_path, "deploy", "docs")
     return tmp_path
 
 
 @pytest.mark.parametrize("commit", [
-    release.COMMIT, release.LEVEL_8, release.LEVEL_7, release.LEVEL_6,
+    *list(release.RELEASES.values())[1:],
     *(pytest.param(commit, marks=pytest.mark.full) for commit in RELEASES[:2])])
 def test_the_shipped_file_gives_the_stack_of_its_release(commit, tree):
     compare(commit, tree, {})
 
 
-@pytest.mark.parametrize("commit", [release.LEVEL_8])
+@pytest.mark.parametrize("commit", [release.RELEASES["0.4.0"]])
 def test_the_file_that_init_wrote_gives_the_stack_of_its_release(commit, tree):
     """It is from three real engines; only the addresses are changed."""
     compare(commit, tree, {}, base=pathlib.Path(__file__).with_name(f"init-{commit}.env"))
 
 
-@pytest.mark.parametrize("commit", [release.LEVEL_5, pytest.param(release.FIRST,
-                                                                  marks=pytest.mark.full)])
+@pytest.mark.parametrize("commit", [
+    release.RELEASES["0.1.0"], pytest.param(release.FIRST, marks=pytest.mark.full)])
 def test_what_only_earlier_releases_accepted_gives_their_stack(commit, tree):
     compare(commit, tree, {"PGPOOL_NUM_INIT_CHILDREN": "100"}, ENV_PY)
     compare(commit, tree, {"PGPOOL_DEPLOY_MODE": "global", "AWS_TAG": "#fff"})

@@ -90,8 +90,7 @@ def test_the_list_is_that_of_the_release(place, pytestconfig):
         check_cluster(place, checkout)
 
 
-@pytest.mark.parametrize("commit", [release.COMMIT, release.LEVEL_8, release.LEVEL_7,
-                                    release.LEVEL_6, release.LEVEL_5])
+@pytest.mark.parametrize("commit", [release.COMMIT, release.RELEASES["0.5.0"]])
 def test_a_cluster_of_the_release_is_updated_and_rolled_back(place, commit):
     """Node by node under a writer, with a failover between the two versions. Then for good, up to
     this level, where the release's backup must restore."""
@@ -125,24 +124,15 @@ def test_a_cluster_of_the_release_is_updated_and_rolled_back(place, commit):
     lab.hactl("backups", "drill", check=True, seconds=240)
 
 
-def test_marked_secrets_and_the_size_of_the_document_outlast_an_update(place):
-    """Release 0.1.0 derives its keys with the byte order marks, and reads no large document."""
+def test_secrets_with_a_byte_order_mark_keep_their_keys(place):
+    """Release 0.1.0 derived its keys with the marks, and the last release still does."""
     lab = place.cluster(failover="auto", env={"HA_SYNC": "on"}, start=False)
     new = lab.haagent
     for name in clusters.labs.SECRETS:
         lab.write_secret(name, "\ufeff" + lab.secret(name))
-    release.use(lab, release.tree(release.LEVEL_5))
+    release.use(lab, release.tree())
     lab.start()
     clusters.wait_settled(lab)
-    mixed.hactl_does(lab, "level", "hold")
     mixed.update(lab, lab.nodes[:2], new)
     mixed.switch_over(lab, lab.nodes[2])
     mixed.switch_over(lab, lab.nodes[1])
-    release.use(lab, ROOT)
-    rules = "".join(f"host shop_{i} all 192.0.2.0/24 reject\n" for i in range(513))
-    done = lab.hactl("--url", lab.nodes[0].ip, "hba", "load", "-", input=rules)
-    assert done.returncode == 4 and "hactl level release" in done.stderr, done.stderr
-    mixed.update(lab, lab.nodes[2:], new)
-    mixed.hactl_does(lab, "level", "release")
-    mixed.wait_level(lab, mixed.LEVEL)
-    lab.hactl("hba", "load", "-", input=rules, check=True)

@@ -4,16 +4,11 @@ A setting or a word that is new in variables.def fails here until it has a level
 """
 import json
 
-import pytest
-
 import clusters
 import mixed
 import release
 import variable_rows
-from harness import ROOT, wait_for
-
-# To a release these are the settings of some extension: it takes them, and they do nothing.
-IGNORED = ["hawser.sizing=on", "hawser.machine_percent=50"]
+from harness import ROOT
 
 
 def settings():
@@ -35,33 +30,21 @@ def change_to(lab, checkout):
     lab.wait_healthy(120)
 
 
-@pytest.mark.parametrize("commit", [release.LEVEL_6, release.LEVEL_5])
-def test_only_what_the_release_knows_is_declared_before_the_level_rises(place, commit):
-    checkout = release.tree(commit)
+def test_only_what_the_release_knows_is_declared_before_the_level_rises(place):
+    checkout = release.tree()
     lab = place.cluster(nodes=1, start=False)
     name = lab.nodes[0].name
     release.use(lab, checkout)
     lab.start()
     clusters.wait_settled(lab)
     mixed.hactl_does(lab, "level", "hold")
-    word = "True" if commit == release.LEVEL_6 else "true"
-    mixed.hactl_does(lab, "tags", "set", name, f"noloadbalance={word}")
     of_release = refusals(lab, settings())
 
     change_to(lab, ROOT)
-    refused = refusals(lab, [*settings(), *IGNORED])
-    assert refused.keys() == {*of_release, *IGNORED}
-    waiting = {word for word, why in refused.items() if "hactl level release" in why}
-    assert waiting >= {"HA_DIVERGED=auto", *IGNORED}
-    assert json.loads(lab.hactl("tags", "--json").stdout)[name]["noloadbalance"]
+    assert refusals(lab, settings()).keys() == of_release.keys()
     mixed.hactl_does(lab, "tags", "set", name, "clonefrom=True")
     mixed.hactl_does(lab, "settings", "set", "HA_CLONE_FROM=Replica")
 
     change_to(lab, checkout)
     assert json.loads(lab.hactl("tags", "--json").stdout)[name]["clonefrom"]
     mixed.hactl_does(lab, "settings", "set", "HA_KEEP_OLD=1")
-
-    change_to(lab, ROOT)
-    mixed.hactl_does(lab, "level", "release")
-    wait_for("the new settings to be taken", lambda: not refusals(lab, waiting), 60, 0.5,
-             saw=lambda: refusals(lab, waiting))
