@@ -74,7 +74,6 @@ nav:
       - Add nodes, replace servers, change IP addresses: guide/members.md
       - Shut down for a power cut: guide/power-cut.md
       - Upgrade Hawser or PostgreSQL: guide/upgrades.md
-      - Update from a release before 0.4.0: guide/older-releases.md
   - Back up and recover:
       - Back up and restore: guide/backup-and-recovery.md
       - Encrypt your backups: guide/backup-encryption.md
