@@ -1,7 +1,6 @@
 # Alert rules for Prometheus, for any number of clusters. prometheus.yml has the jobs that they expect.
 groups:
-  # These show the agents' findings, so `hactl mute` silences them. An agent before 0.4.0 has neither
-  # findings nor hawser_writes_work; for such an agent, the second part of an expression stands in.
+  # These show the agents' findings, so `hactl mute` silences them.
   - name: hawser
     rules:
       - record: hawser:finding
@@ -39,9 +38,7 @@ groups:
           summary: "The cluster {{ $labels.scope }} reports the problem {{ $labels.code }}. Run hactl status for details."
 
       - alert: HawserBothSitesWrite
-        expr: >-
-          hawser:own_finding{code="both_sites_write"}
-          or (hawser_rule == 787) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="both_sites_write"}
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#two-primaries"
@@ -49,10 +46,7 @@ groups:
           description: "Their data is diverging. Run hactl demote-cluster at the site that applications should not use (rule 787)."
 
       - alert: HawserSiteFallsBehind
-        expr: >-
-          hawser:own_finding{code="site_not_followed"}
-          or (hawser_rule >= 778 <= 785 or hawser_site_lag_bytes > 64 * 1024 * 1024) unless on (instance)
-          hawser_writes_work
+        expr: hawser:own_finding{code="site_not_followed"}
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -61,9 +55,7 @@ groups:
           description: "If the other site were lost, its latest commits would be lost too. Run hactl status to see the cause."
 
       - alert: HawserMemberUnheard
-        expr: >-
-          count without (code, subject) (hawser:finding{code="member_lost"})
-          or (hawser_members - hawser_members_heard > 0) unless on (instance) hawser_writes_work
+        expr: count without (code, subject) (hawser:finding{code="member_lost"})
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -73,8 +65,8 @@ groups:
 
       - alert: HawserReaderUnheard
         expr: >-
-          (max by (scope) (hawser_readers) - max by (scope) (hawser_readers_heard) > 0)
-          unless on (scope) (hawser_writes_work unless on (scope) hawser:finding{code="member_lost"})
+          max by (scope) (hawser_readers) - max by (scope) (hawser_readers_heard) > 0
+          and on (scope) hawser:finding{code="member_lost"}
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -83,10 +75,7 @@ groups:
           description: "Writes are not affected. Run hactl status to see which machine is unreachable, then start it or repair its network."
 
       - alert: HawserStandbyDoesNotStream
-        expr: >-
-          hawser:own_finding{code="standby_not_streaming"}
-          or (patroni_replica == 1 and patroni_postgres_streaming == 0 unless hawser_rule == 662) unless on (instance)
-          hawser_writes_work
+        expr: hawser:own_finding{code="standby_not_streaming"}
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -95,22 +84,16 @@ groups:
           description: "Its copy of the data is falling behind. Run hactl explain to see why."
 
       - alert: HawserStandbyLags
-        expr: >-
-          max without (severity, subject, state, own) (hawser_finding{code="standby_lags", own="1", state="due"})
-          or (max by (scope) (patroni_xlog_location) - on (scope) group_right () patroni_xlog_replayed_location > 64 *
-          1024 * 1024 and on (scope, instance) patroni_replica == 1 unless on (scope, instance) hawser_delay_seconds >
-          0) unless on (instance) hawser_writes_work
+        expr: max without (severity, subject, state, own) (hawser_finding{code="standby_lags", own="1", state="due"})
         for: 1m
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-standby-does-not-follow"
-          summary: "The standby {{ $labels.instance }} is {{ if $labels.code }}far{{ else }}{{ $value | humanize1024 }}B{{ end }} behind the primary"
+          summary: "The standby {{ $labels.instance }} is far behind the primary"
           description: "Queries on that standby can return old data, and a failover to it takes longer. Run hactl status to see the cause."
 
       - alert: HawserTagNotInForce
-        expr: >-
-          hawser:own_finding{code="tag_not_in_force"}
-          or (hawser_rule == 661 or hawser_rule == 663) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="tag_not_in_force"}
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -119,9 +102,7 @@ groups:
           description: "Run hactl status to see why."
 
       - alert: HawserAgentSettingsRefused
-        expr: >-
-          hawser:own_finding{code="agent_setting_refused"}
-          or (hawser_agent_settings_refused == 1) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="agent_setting_refused"}
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -130,9 +111,7 @@ groups:
           description: "Run hactl status to see which setting to correct."
 
       - alert: HawserNothingGuaranteed
-        expr: >-
-          hawser:own_finding{code="not_guaranteed"} and on (instance) hawser_sync_overridden == 1
-          or (hawser_sync_overridden == 1) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="not_guaranteed"} and on (instance) hawser_sync_overridden == 1
         for: 10s
         labels: {severity: critical}
         annotations:
@@ -141,20 +120,16 @@ groups:
           description: "A failover could lose commits, because synchronous_standby_names or synchronous_commit was changed. Run hactl guarantee to see which."
 
       - alert: HawserCommitsWait
-        expr: >-
-          max by (scope) (hawser:finding{code="commits_wait"})
-          or (hawser_rule == 332 or hawser_rule == 334) unless on (scope) hawser_writes_work
+        expr: max by (scope) (hawser:finding{code="commits_wait"})
         for: 30s
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#commits-wait"
-          summary: "Commits on {{ or $labels.instance $labels.scope }} hang, because too few standbys are replicating"
+          summary: "Commits in {{ $labels.scope }} hang, because too few standbys are replicating"
           description: "Synchronous replication (HA_SYNC) needs those standbys. Run hactl status, and start the standbys that are down."
 
       - alert: HawserLeaseLapsed
-        expr: >-
-          hawser:own_finding{code="lease_lapsed"}
-          or (hawser_rule == 318) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="lease_lapsed"}
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#writes-stop-for-moments-on-a-busy-machine"
@@ -162,9 +137,7 @@ groups:
           description: "Check the load and the network of that machine. If it is often overloaded, raise HA_LEASE_MS."
 
       - alert: HawserSick
-        expr: >-
-          hawser:own_finding{code="sick"}
-          or (hawser_sick == 1) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="sick"}
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -173,10 +146,7 @@ groups:
           description: "Run hactl status to see the cause and what to do."
 
       - alert: HawserGatewayWrong
-        expr: >-
-          max by (scope) (hawser:finding{code="gateway_wrong"})
-          or (max by (scope) (hawser_gateways_wrong + hawser_gateways_unreached) > 0) unless on (scope)
-          hawser_writes_work
+        expr: max by (scope) (hawser:finding{code="gateway_wrong"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -185,11 +155,7 @@ groups:
           description: "Run hactl gateway to see which gateway is affected."
 
       - alert: HawserNoGateway
-        # During an update Raft's leader may be an agent that does not tell.
-        expr: >-
-          max by (scope) (hawser:finding{code="no_gateway"})
-          or (max by (scope) (hawser_gateways_serving) == 0 and max by (scope) (hawser_gateways) > 0 unless count by
-          (scope) (hawser_gateways) > count by (scope) (hawser_gateways_serving)) unless on (scope) hawser_writes_work
+        expr: max by (scope) (hawser:finding{code="no_gateway"})
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -198,10 +164,7 @@ groups:
           description: "Run hactl gateway to see why."
 
       - alert: HawserOneGateway
-        expr: >-
-          max by (scope) (hawser:finding{code="one_gateway"})
-          or (max by (scope) (hawser_gateways_serving) == 1 and count by (scope) (hawser_gateways) > 1) unless on
-          (scope) hawser_writes_work
+        expr: max by (scope) (hawser:finding{code="one_gateway"})
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -210,9 +173,7 @@ groups:
           description: "Its clients cannot connect if its machine fails. Run hactl gateway to check the other gateways."
 
       - alert: HawserGatewayFull
-        expr: >-
-          max by (scope) (hawser:finding{code="gateway_full"})
-          or (max by (scope) (hawser_gateways_full) > 0) unless on (scope) hawser_writes_work
+        expr: max by (scope) (hawser:finding{code="gateway_full"})
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -221,9 +182,7 @@ groups:
           description: "Make the applications' connection pools smaller, or raise PGPOOL_NUM_INIT_CHILDREN and max_connections."
 
       - alert: HawserGatewayCanLoseWrites
-        expr: >-
-          max by (scope) (hawser:finding{code="gateway_interprets"})
-          or (max by (scope) (hawser_gateways_interpreting) > 0) unless on (scope) hawser_writes_work
+        expr: max by (scope) (hawser:finding{code="gateway_interprets"})
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -232,9 +191,7 @@ groups:
           description: "Update the gateway, or remove the setting that its log reports as the cause."
 
       - alert: HawserDrift
-        expr: >-
-          max by (scope) (hawser:finding{code=~"undeployed|environment_differs|declaration_behind"})
-          or (max by (scope) (hawser_drift) > 0) unless on (scope) hawser_writes_work
+        expr: max by (scope) (hawser:finding{code=~"undeployed|environment_differs|declaration_behind"})
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -243,9 +200,7 @@ groups:
           description: "Run hactl status, and follow the advice in its warnings."
 
       - alert: HawserNotSynchronous
-        expr: >-
-          hawser:own_finding{code="not_guaranteed"} unless on (instance) hawser_sync_overridden == 1
-          or (hawser_rule == 333) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="not_guaranteed"} unless on (instance) hawser_sync_overridden == 1
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -258,7 +213,7 @@ groups:
           (hawser_rule == 324 or hawser_rule == 329 or hawser_rule == 340 or hawser_rule == 341 or hawser_rule == 342 or
           hawser_rule == 346 or hawser_rule == 373 or hawser_rule == 377 or hawser_rule == 388 or hawser_rule == 148 or
           hawser_rule == 149 or hawser_rule == 150 or hawser_rule == 151 or hawser_rule == 379)
-          unless on (instance) (hawser_writes_work unless on (instance) hawser:own_finding)
+          and on (instance) hawser:own_finding
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -267,9 +222,7 @@ groups:
           description: "There is a problem with its data or disk, or with starting or copying the database. Run hactl explain to see the cause. For advice, see docs/reference/rules.md."
 
       - alert: HawserArchiveHole
-        expr: >-
-          hawser:own_finding{code="archive_hole"}
-          or (hawser_rule == 690) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="archive_hole"}
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#wal-archiving-fails-or-the-archive-has-a-hole"
@@ -277,9 +230,7 @@ groups:
           description: "A restore from an earlier backup cannot continue past the missing part. Take a new base backup. If you use HA_BACKUP, run hactl backup --full (rule 690)."
 
       - alert: HawserCertificateProblem
-        expr: >-
-          hawser:own_finding{code="certificate_problem"}
-          or (hawser_certificate_problem == 1) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="certificate_problem"}
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -288,9 +239,7 @@ groups:
           description: "Run hactl status to see which file is affected. Replace it before that agent restarts (rule 155)."
 
       - alert: HawserAccessLinesRefused
-        expr: >-
-          hawser:own_finding{code="access_refused"}
-          or (hawser_access_problem == 1) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="access_refused"}
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -299,9 +248,7 @@ groups:
           description: "Run hactl status to see the invalid rule, and correct it (rule 620)."
 
       - alert: HawserNotAsDeclared
-        expr: >-
-          hawser:own_finding{code="not_as_declared"}
-          or (hawser_catalog_problem == 1) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="not_as_declared"}
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -310,9 +257,7 @@ groups:
           description: "Run hactl status to see why (rule 621)."
 
       - alert: HawserAuditNotWritten
-        expr: >-
-          hawser:own_finding{code="audit_not_written"}
-          or (hawser_audit_problem == 1) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="audit_not_written"}
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -321,9 +266,7 @@ groups:
           description: "Run hactl status to see which file is affected. Repair it before that agent restarts (rule 157)."
 
       - alert: HawserRestartWaits
-        expr: >-
-          hawser:own_finding{code="restart_waits"}
-          or (hawser_restart_waits == 1) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="restart_waits"}
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -332,9 +275,7 @@ groups:
           description: "Hawser is delaying the restart, because the cluster still needs that member. Run hactl status to see why."
 
       - alert: HawserArchiverFails
-        expr: >-
-          hawser:own_finding{code="archiver_fails"}
-          or (hawser_archiver_failing == 1) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="archiver_fails"}
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -343,9 +284,7 @@ groups:
           description: "The directory pg_wal grows until archiving works again. See PostgreSQL's log for the output of archive_command (rule 640)."
 
       - alert: HawserBackupOverdue
-        expr: >-
-          max by (scope) (hawser:finding{code="backup_overdue"})
-          or (max by (scope) (hawser_backup_overdue) == 1) unless on (scope) hawser_writes_work
+        expr: max by (scope) (hawser:finding{code="backup_overdue"})
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -355,9 +294,8 @@ groups:
 
       - alert: HawserBackupFails
         expr: >-
-          (max by (scope, kind) (hawser_backup_failures) > 0)
-          unless on (scope) (hawser_writes_work unless on (scope)
-          hawser:finding{code=~"backup_fails|backups_damaged|drill_fails"})
+          max by (scope, kind) (hawser_backup_failures) > 0
+          and on (scope) hawser:finding{code=~"backup_fails|backups_damaged|drill_fails"}
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -366,9 +304,7 @@ groups:
           description: "Run hactl status to see the cause and what to do (rules 730, 732, 733)."
 
       - alert: HawserCommitsDiverged
-        expr: >-
-          hawser:own_finding{code="diverged"}
-          or (hawser_diverged_cases > 0) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="diverged"}
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#commits-are-not-in-the-clusters-history"
@@ -376,9 +312,7 @@ groups:
           description: "Run hactl diverged to list them. Copy back what you need, and then discard them to clear this alert (rule 740)."
 
       - alert: HawserCommitsNotSaved
-        expr: >-
-          hawser:own_finding{code="diverged"} and on (instance) hawser_diverged_unsaved > 0
-          or (hawser_diverged_unsaved > 0) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="diverged"} and on (instance) hawser_diverged_unsaved > 0
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#commits-are-not-in-the-clusters-history"
@@ -386,9 +320,7 @@ groups:
           description: "Run hactl diverged to see the cause and what to do (rule 741)."
 
       - alert: HawserSlotLost
-        expr: >-
-          hawser:own_finding{code="slot_lost"}
-          or (hawser_slots_lost > 0) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="slot_lost"}
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-replication-slot-is-lost"
@@ -396,9 +328,7 @@ groups:
           description: "The program that reads the slot no longer receives changes from that server. Run hactl status to see which slot (rule 745 or 860)."
 
       - alert: HawserCollationDiffers
-        expr: >-
-          hawser:own_finding{code="collation_differs"}
-          or (hawser_collation_differs == 1) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="collation_differs"}
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#collation-version-differs"
@@ -406,10 +336,7 @@ groups:
           description: "Indexes on text columns may return wrong results on that server. Run hactl status to see what to do (rules 765 and 766)."
 
       - alert: HawserInstallationIncomplete
-        expr: >-
-          hawser:own_finding{code="installation_incomplete"}
-          or (hawser_installation_incomplete == 1 unless hawser_collation_differs == 1) unless on (instance)
-          hawser_writes_work
+        expr: hawser:own_finding{code="installation_incomplete"}
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-member-lacks-something"
@@ -417,9 +344,7 @@ groups:
           description: "Queries that need it fail on that server. Run hactl status to see what is missing."
 
       - alert: HawserDataDamaged
-        expr: >-
-          hawser:own_finding{code="data_damaged"}
-          or (hawser_data_damaged == 1) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="data_damaged"}
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-member-has-damaged-data"
@@ -427,9 +352,7 @@ groups:
           description: "Run hactl status to see where the corruption is and how to repair it (rule 880)."
 
       - alert: HawserScrubFailed
-        expr: >-
-          hawser:own_finding{code="scrub_failed"}
-          or (hawser_scrub_failed == 1) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="scrub_failed"}
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-scrub-was-given-up"
@@ -437,9 +360,7 @@ groups:
           description: "Run hactl scrub to see why (rule 883)."
 
       - alert: HawserDiskFills
-        expr: >-
-          hawser:own_finding{code="disk_fills"}
-          or (hawser_warnings{code="disk_fills"} > 0) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="disk_fills"}
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -447,9 +368,7 @@ groups:
           summary: "A disk of {{ $labels.instance }} is nearly full or is filling steadily. Run hactl status for details."
 
       - alert: HawserSlotKeepsWal
-        expr: >-
-          hawser:own_finding{code="slot_keeps_wal"}
-          or (hawser_warnings{code="slot_keeps_wal"} > 0) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="slot_keeps_wal"}
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -457,9 +376,7 @@ groups:
           summary: "A replication slot keeps a lot of WAL on {{ $labels.instance }}, which can fill the disk. Run hactl status for details."
 
       - alert: HawserWalUnarchived
-        expr: >-
-          hawser:own_finding{code="wal_unarchived"}
-          or (hawser_warnings{code="wal_unarchived"} > 0) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="wal_unarchived"}
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -467,9 +384,7 @@ groups:
           summary: "WAL that has not been archived is accumulating on {{ $labels.instance }}. Run hactl status for details."
 
       - alert: HawserVacuumHeldBack
-        expr: >-
-          hawser:own_finding{code="xmin_held"}
-          or (hawser_warnings{code="xmin_held"} > 0) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="xmin_held"}
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -477,9 +392,7 @@ groups:
           summary: "An old transaction or a replication slot blocks vacuum on {{ $labels.instance }}. Run hactl status for details."
 
       - alert: HawserWraparound
-        expr: >-
-          hawser:own_finding{code=~"xid_wraparound|multixact_wraparound"}
-          or (hawser_warnings{code=~"xid_wraparound|multixact_wraparound"} > 0) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code=~"xid_wraparound|multixact_wraparound"}
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -487,9 +400,7 @@ groups:
           summary: "{{ $labels.instance }} is running out of transaction or multixact IDs, which would stop all writes. Run hactl status for details."
 
       - alert: HawserStateDiskLow
-        expr: >-
-          hawser:own_finding{code="state_disk_low"}
-          or (hawser_state_disk_low == 1) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="state_disk_low"}
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -498,9 +409,7 @@ groups:
           description: "Free space on that disk. When it is full, the Hawser agent and its PostgreSQL server stop (rule 152)."
 
       - alert: HawserTwoClusters
-        expr: >-
-          max without (subject) (hawser:finding{code="other_cluster"})
-          or (hawser_other_cluster_agents > 0) unless on (instance) hawser_writes_work
+        expr: max without (subject) (hawser:finding{code="other_cluster"})
         labels: {severity: critical}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#two-clusters"
@@ -508,9 +417,7 @@ groups:
           description: "Clients may connect to the wrong database. Run hactl status to see which machines belong to the other cluster (rule 872)."
 
       - alert: HawserFalseClaims
-        expr: >-
-          max without (subject) (hawser:finding{code="false_claim"})
-          or (increase(hawser_false_claims_total[2m]) > 0) unless on (instance) hawser_writes_work
+        expr: max without (subject) (hawser:finding{code="false_claim"})
         for: 3m
         labels: {severity: critical}
         annotations:
@@ -519,9 +426,7 @@ groups:
           description: "Run hactl status to see its address. For advice, see rule 160 in docs/reference/rules.md."
 
       - alert: HawserMemberExpelled
-        expr: >-
-          max by (scope) (hawser:finding{code="expelled"})
-          or (max by (scope) (hawser_members_expelled) > 0) unless on (scope) hawser_writes_work
+        expr: max by (scope) (hawser:finding{code="expelled"})
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -530,10 +435,7 @@ groups:
           description: "That machine still knows the cluster's passwords, so replace all secrets. Then run hactl readmit for that machine, or remove it from the list of members."
 
       - alert: HawserNotReady
-        expr: >-
-          max by (scope) (hawser:finding{code="not_ready"})
-          or (max by (scope) (hawser_ready) == 0 and max by (scope) (hawser_members) > 2) unless on (scope)
-          hawser_writes_work
+        expr: max by (scope) (hawser:finding{code="not_ready"})
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -542,9 +444,7 @@ groups:
           description: "Writes would stop if the primary failed now. Run hactl status: its second line shows why."
 
       - alert: HawserWaitsForOperator
-        expr: >-
-          (hawser_waits_for_operator == 1)
-          unless on (instance) (hawser_writes_work unless on (instance) hawser:finding)
+        expr: hawser_waits_for_operator == 1 and on (instance) hawser:finding
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -553,9 +453,7 @@ groups:
           description: "Run hactl explain to see what to do."
 
       - alert: HawserSecretRefused
-        expr: >-
-          hawser:own_finding{code="secret_refused"}
-          or (hawser_secrets_refused == 1) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="secret_refused"}
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-secret-is-refused-or-has-two-generations"
@@ -563,20 +461,16 @@ groups:
           description: "Run hactl status to see which file is affected, and correct it before that agent restarts."
 
       - alert: HawserSettingsProblem
-        expr: >-
-          hawser:own_finding{code=~"setting_refused|setting_unsafe"}
-          or (hawser_settings_problem > 0) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code=~"setting_refused|setting_unsafe"}
         for: 1m
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-setting-is-refused"
-          summary: "{{ $labels.instance }} is not using the PostgreSQL settings that you configured, or is using unsafe ones: {{ with $labels.code }}{{ . }}{{ else }}rule {{ $value }}{{ end }}"
+          summary: "{{ $labels.instance }} is not using the PostgreSQL settings that you configured, or is using unsafe ones: {{ $labels.code }}"
           description: "Run hactl status to see which setting to correct."
 
       - alert: HawserRestartPending
-        expr: >-
-          hawser:own_finding{code="restart_pending"}
-          or (patroni_pending_restart == 1) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="restart_pending"}
         for: 24h
         labels: {severity: warning}
         annotations:
@@ -584,18 +478,14 @@ groups:
           summary: "A changed setting on {{ $labels.instance }} has been waiting for a restart for a day. Run hactl restart --pending."
 
       - alert: HawserScheduleMissed
-        expr: >-
-          max by (scope) (hawser:finding{code="schedule_missed"})
-          or (max by (scope) (hawser_schedules_missed) > 0) unless on (scope) hawser_writes_work
+        expr: max by (scope) (hawser:finding{code="schedule_missed"})
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-scheduled-action-was-missed"
           summary: "A scheduled switchover or restart in {{ $labels.scope }} did not happen. Run hactl status to see why."
 
       - alert: HawserRotationUnfinished
-        expr: >-
-          hawser:own_finding{code="rotation_unfinished"}
-          or (hawser_secrets_rotating > 0) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="rotation_unfinished"}
         for: 2h
         labels: {severity: warning}
         annotations:
@@ -604,9 +494,7 @@ groups:
           description: "The old secret stays valid until the rotation is finished. On Swarm, run the same deploy/hawser rotate command again."
 
       - alert: HawserPaused
-        expr: >-
-          max by (scope) (hawser:finding{code="paused"})
-          or (max by (scope) (patroni_is_paused) == 1) unless on (scope) hawser_writes_work
+        expr: max by (scope) (hawser:finding{code="paused"})
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -614,9 +502,7 @@ groups:
           summary: "The cluster {{ $labels.scope }} has been paused for an hour, so no failover can happen. Run hactl resume to end the pause."
 
       - alert: HawserHookFails
-        expr: >-
-          hawser:own_finding{code="hook_fails"}
-          or (increase(hawser_hook_failures_total[15m]) > 0) unless on (instance) hawser_writes_work
+        expr: hawser:own_finding{code="hook_fails"}
         labels: {severity: warning}
         annotations:
           runbook_url: "{{ $externalLabels.manual_url }}troubleshooting.html#a-hook-fails"

@@ -27,15 +27,12 @@ tests:
               runbook_url: "troubleshooting.html#another-message"
               summary: "The cluster s reports the problem stuck. Run hactl status for details."
 
-  - name: where an agent has findings, they alone decide
+  - name: only a finding of the agent itself fires, and only if it is due
     interval: 15s
     input_series:
-      - {series: 'hawser_writes_work{scope="s",instance="a"}', values: '1+0x12'}
-      - {series: 'hawser_writes_work{scope="s",instance="b"}', values: '1+0x12'}
       - {series: 'hawser_finding{scope="s",instance="a",code="sick",subject="a",own="1",state="due"}', values: '1+0x12'}
       - {series: 'hawser_finding{scope="s",instance="b",code="sick",subject="a",own="0",state="due"}', values: '1+0x12'}
       - {series: 'hawser_finding{scope="s",instance="b",code="data_damaged",own="1",state="muted"}', values: '1+0x12'}
-      - {series: 'hawser_data_damaged{scope="s",instance="b"}', values: '1+0x12'}
       - {series: 'hawser_rule{scope="s",instance="b"}', values: '329+0x12'}
       - {series: 'hawser_finding{scope="s",instance="a",code="member_lost",own="0",state="planned"}', values: '1+0x12'}
       - {series: 'hawser_finding{scope="s",instance="a",code="member_learns",own="0",state="new"}', values: '1+0x12'}
@@ -98,21 +95,11 @@ tests:
               runbook_url: "troubleshooting.html#the-last-failover-left-wal-behind"
               summary: "A failover in s left recent changes (WAL) behind on the old primary. Run hactl history for details."
 
-  - name: a cluster that is well says nothing; a lag that is small does not either
+  - name: a cluster that is well says nothing
     interval: 15s
     input_series:
       - {series: 'patroni_primary{scope="s",instance="a"}', values: '1+0x300'}
       - {series: 'patroni_primary{scope="s",instance="b"}', values: '0+0x300'}
-      - {series: 'patroni_replica{scope="s",instance="a"}', values: '0+0x300'}
-      - {series: 'patroni_replica{scope="s",instance="b"}', values: '1+0x300'}
-      - {series: 'patroni_postgres_streaming{scope="s",instance="b"}', values: '1+0x300'}
-      - {series: 'patroni_xlog_location{scope="s",instance="a"}', values: '100000000+16777216x300'}
-      - {series: 'patroni_xlog_location{scope="s",instance="b"}', values: '0+0x300'}
-      - {series: 'patroni_xlog_replayed_location{scope="s",instance="a"}', values: '0+0x300'}
-      - {series: 'patroni_xlog_replayed_location{scope="s",instance="b"}', values: '90000000+16777216x300'}
-      - {series: 'patroni_is_paused{scope="s",instance="a"}', values: '0+0x300'}
-      - {series: 'hawser_members{scope="s",instance="a"}', values: '3+0x300'}
-      - {series: 'hawser_members_heard{scope="s",instance="a"}', values: '3+0x300'}
       - {series: 'hawser_log_lost_total{scope="s",instance="a"}', values: '5+0x300'}
       - {series: 'hawser_sync_overridden{scope="s",instance="a"}', values: '0+0x300'}
       - {series: 'up{job="hawser",instance="a"}', values: '1+0x300'}
@@ -120,23 +107,19 @@ tests:
       - {eval_time: 70m, alertname: HawserNoPrimary}
       - {eval_time: 70m, alertname: HawserTwoPrimaries}
       - {eval_time: 70m, alertname: HawserAgentAway}
-      - {eval_time: 70m, alertname: HawserMemberUnheard}
-      - {eval_time: 70m, alertname: HawserStandbyDoesNotStream}
-      - {eval_time: 70m, alertname: HawserStandbyLags}
-      - {eval_time: 70m, alertname: HawserPaused}
       - {eval_time: 70m, alertname: HawserLogLost}
       - {eval_time: 70m, alertname: HawserNothingGuaranteed}
 
   - name: one member has a bad certificate, another is between two files of a renewal
     interval: 15s
     input_series:
-      - {series: 'hawser_certificate_problem{scope="s",instance="a"}', values: '0 1+0x20'}
-      - {series: 'hawser_certificate_problem{scope="s",instance="b"}', values: '0+0x11 1 0'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="certificate_problem",own="1",state="due"}', values: '_ 1+0x20'}
+      - {series: 'hawser_finding{scope="s",instance="b",code="certificate_problem",own="1",state="due"}', values: '_x12 1 stale'}
     alert_rule_test:
       - eval_time: 3m
         alertname: HawserCertificateProblem
         exp_alerts:
-          - exp_labels: {severity: critical, scope: s, instance: a}
+          - exp_labels: {severity: critical, scope: s, instance: a, code: certificate_problem}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-certificate-cannot-be-used-or-expires-soon"
               summary: "A TLS certificate on a is invalid or will expire soon"
@@ -145,14 +128,14 @@ tests:
   - name: a line of pg_hba is refused, and a declared database cannot be made
     interval: 15s
     input_series:
-      - {series: 'hawser_access_problem{scope="s",instance="a"}', values: '0 1+0x30'}
-      - {series: 'hawser_catalog_problem{scope="s",instance="b"}', values: '0 1+0x30'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="access_refused",own="1",state="due"}', values: '_ 1+0x30'}
+      - {series: 'hawser_finding{scope="s",instance="b",code="not_as_declared",own="1",state="due"}', values: '_ 1+0x30'}
     alert_rule_test:
       - {eval_time: 2m, alertname: HawserNotAsDeclared}
       - eval_time: 2m
         alertname: HawserAccessLinesRefused
         exp_alerts:
-          - exp_labels: {severity: critical, scope: s, instance: a}
+          - exp_labels: {severity: critical, scope: s, instance: a, code: access_refused}
             exp_annotations:
               runbook_url: "troubleshooting.html#the-status-warns-of-logins"
               summary: "Some access rules (pg_hba or pg_ident) were rejected and are not in effect on a"
@@ -160,7 +143,7 @@ tests:
       - eval_time: 6m
         alertname: HawserNotAsDeclared
         exp_alerts:
-          - exp_labels: {severity: warning, scope: s, instance: b}
+          - exp_labels: {severity: warning, scope: s, instance: b, code: not_as_declared}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-role-or-database-is-not-as-declared"
               summary: "b cannot apply your definition of a role or database"
@@ -169,13 +152,12 @@ tests:
   - name: the archive of the primary has a hole
     interval: 15s
     input_series:
-      - {series: 'hawser_rule{scope="s",instance="a"}', values: '331 690+0x10'}
-      - {series: 'hawser_rule{scope="s",instance="b"}', values: '364+0x11'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="archive_hole",own="1",state="due"}', values: '_ 1+0x10'}
     alert_rule_test:
       - eval_time: 2m
         alertname: HawserArchiveHole
         exp_alerts:
-          - exp_labels: {severity: critical, scope: s, instance: a}
+          - exp_labels: {severity: critical, scope: s, instance: a, code: archive_hole}
             exp_annotations:
               runbook_url: "troubleshooting.html#wal-archiving-fails-or-the-archive-has-a-hole"
               summary: "Part of the WAL is missing from the archive of a"
@@ -184,13 +166,13 @@ tests:
   - name: one member cannot write its audit
     interval: 15s
     input_series:
-      - {series: 'hawser_audit_problem{scope="s",instance="a"}', values: '0 1+0x10'}
-      - {series: 'hawser_audit_problem{scope="s",instance="b"}', values: '0+0x7 1 0'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="audit_not_written",own="1",state="due"}', values: '_ 1+0x10'}
+      - {series: 'hawser_finding{scope="s",instance="b",code="audit_not_written",own="1",state="due"}', values: '_x8 1 stale'}
     alert_rule_test:
       - eval_time: 2m
         alertname: HawserAuditNotWritten
         exp_alerts:
-          - exp_labels: {severity: warning, scope: s, instance: a}
+          - exp_labels: {severity: warning, scope: s, instance: a, code: audit_not_written}
             exp_annotations:
               runbook_url: "troubleshooting.html#audit-not-written"
               summary: "a cannot write its audit log, so new records exist only in memory"
@@ -199,13 +181,13 @@ tests:
   - name: one member waits long for its restart
     interval: 1m
     input_series:
-      - {series: 'hawser_restart_waits{scope="s",instance="a"}', values: '1+0x70'}
-      - {series: 'hawser_restart_waits{scope="s",instance="b"}', values: '0+0x60 1+0x10'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="restart_waits",own="1",state="due"}', values: '1+0x70'}
+      - {series: 'hawser_finding{scope="s",instance="b",code="restart_waits",own="1",state="due"}', values: '_x61 1+0x10'}
     alert_rule_test:
       - eval_time: 65m
         alertname: HawserRestartWaits
         exp_alerts:
-          - exp_labels: {severity: warning, scope: s, instance: a}
+          - exp_labels: {severity: warning, scope: s, instance: a, code: restart_waits}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-stop-restart-or-switchover-waits"
               summary: "a has not restarted yet, so an update or configuration change is not in effect"
@@ -214,13 +196,12 @@ tests:
   - name: two clusters meet
     interval: 15s
     input_series:
-      - {series: 'hawser_other_cluster_agents{scope="s",instance="a"}', values: '1+0x30'}
-      - {series: 'hawser_other_cluster_agents{scope="s",instance="b"}', values: '0+0x30'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="other_cluster",own="1",state="due"}', values: '1+0x30'}
     alert_rule_test:
       - eval_time: 5m
         alertname: HawserTwoClusters
         exp_alerts:
-          - exp_labels: {severity: critical, scope: s, instance: a}
+          - exp_labels: {severity: critical, scope: s, instance: a, code: other_cluster}
             exp_annotations:
               runbook_url: "troubleshooting.html#two-clusters"
               summary: "An agent of a different Hawser cluster is contacting a"
@@ -229,14 +210,14 @@ tests:
   - name: somebody speaks under a false name, and a member is expelled
     interval: 15s
     input_series:
-      - {series: 'hawser_false_claims_total{scope="s",instance="a"}', values: '0+10x30'}
-      - {series: 'hawser_false_claims_total{scope="s",instance="b"}', values: '0 3+0x29'}
-      - {series: 'hawser_members_expelled{scope="s",instance="a"}', values: '1+0x30'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="false_claim",own="1",state="due"}', values: '1+0x30'}
+      - {series: 'hawser_finding{scope="s",instance="b",code="false_claim",own="1",state="due"}', values: '_ 1+0x7 stale'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="expelled",own="1",state="due"}', values: '1+0x30'}
     alert_rule_test:
       - eval_time: 5m
         alertname: HawserFalseClaims
         exp_alerts:
-          - exp_labels: {severity: critical, scope: s, instance: a}
+          - exp_labels: {severity: critical, scope: s, instance: a, code: false_claim}
             exp_annotations:
               runbook_url: "troubleshooting.html#members-do-not-find-each-other"
               summary: "A host that knows the cluster's secret contacts a and falsely claims to be a member"
@@ -253,11 +234,11 @@ tests:
   - name: disks fill, and vacuum is held back
     interval: 1m
     input_series:
-      - {series: 'hawser_warnings{instance="a",code="disk_fills"}', values: '0 1+0x5'}
-      - {series: 'hawser_warnings{instance="a",code="slot_keeps_wal"}', values: '0 1+0x5'}
-      - {series: 'hawser_warnings{instance="a",code="wal_unarchived"}', values: '0 1+0x5'}
-      - {series: 'hawser_warnings{instance="a",code="xmin_held"}', values: '0 1+0x5'}
-      - {series: 'hawser_warnings{instance="a",code="multixact_wraparound"}', values: '0 1+0x5'}
+      - {series: 'hawser_finding{instance="a",code="disk_fills",own="1",state="due"}', values: '_ 1+0x5'}
+      - {series: 'hawser_finding{instance="a",code="slot_keeps_wal",own="1",state="due"}', values: '_ 1+0x5'}
+      - {series: 'hawser_finding{instance="a",code="wal_unarchived",own="1",state="due"}', values: '_ 1+0x5'}
+      - {series: 'hawser_finding{instance="a",code="xmin_held",own="1",state="due"}', values: '_ 1+0x5'}
+      - {series: 'hawser_finding{instance="a",code="multixact_wraparound",own="1",state="due"}', values: '_ 1+0x5'}
     alert_rule_test:
       - {eval_time: 2m, alertname: HawserDiskFills}
       - eval_time: 4m
@@ -303,13 +284,12 @@ tests:
   - name: the state disk of one member fills
     interval: 15s
     input_series:
-      - {series: 'hawser_state_disk_low{scope="s",instance="a"}', values: '0 1+0x10'}
-      - {series: 'hawser_state_disk_low{scope="s",instance="b"}', values: '0+0x11'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="state_disk_low",own="1",state="due"}', values: '_ 1+0x10'}
     alert_rule_test:
       - eval_time: 1m
         alertname: HawserStateDiskLow
         exp_alerts:
-          - exp_labels: {severity: critical, scope: s, instance: a}
+          - exp_labels: {severity: critical, scope: s, instance: a, code: state_disk_low}
             exp_annotations:
               runbook_url: "troubleshooting.html#state-disk-low"
               summary: "The disk with the agent's state directory (HA_STATE_DIR) on a is nearly full"
@@ -319,10 +299,10 @@ tests:
     interval: 1m
     input_series:
       - {series: 'hawser_backup_failures{scope="s",instance="a",kind="drill"}', values: '0 1+0x15'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="drill_fails",own="1",state="due"}', values: '_ 1+0x15'}
       - {series: 'hawser_backup_failures{scope="s",instance="b",kind="drill"}', values: '0 1+0x15'}
       - {series: 'hawser_backup_failures{scope="s",instance="a",kind="backup"}', values: '0+0x9 1 2 2 0 0'}
-      - {series: 'hawser_backup_overdue{scope="s",instance="a"}', values: '0+0x15'}
-      - {series: 'hawser_backup_overdue{scope="t",instance="c"}', values: '0 1+0x15'}
+      - {series: 'hawser_finding{scope="t",instance="c",code="backup_overdue",own="1",state="due"}', values: '_ 1+0x15'}
     alert_rule_test:
       - eval_time: 12m
         alertname: HawserBackupFails
@@ -344,13 +324,13 @@ tests:
   - name: one archiver fails, another one only for a moment
     interval: 15s
     input_series:
-      - {series: 'hawser_archiver_failing{scope="s",instance="a"}', values: '0 1+0x10'}
-      - {series: 'hawser_archiver_failing{scope="s",instance="b"}', values: '0+0x6 1 1 0+0x2'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="archiver_fails",own="1",state="due"}', values: '_ 1+0x10'}
+      - {series: 'hawser_finding{scope="s",instance="b",code="archiver_fails",own="1",state="due"}', values: '_x7 1+0x1 stale'}
     alert_rule_test:
       - eval_time: 2m
         alertname: HawserArchiverFails
         exp_alerts:
-          - exp_labels: {severity: critical, scope: s, instance: a}
+          - exp_labels: {severity: critical, scope: s, instance: a, code: archiver_fails}
             exp_annotations:
               runbook_url: "troubleshooting.html#wal-archiving-fails-or-the-archive-has-a-hole"
               summary: "WAL archiving fails or hangs on a"
@@ -359,22 +339,23 @@ tests:
   - name: one member keeps diverged commits, another has no room for them
     interval: 15s
     input_series:
-      - {series: 'hawser_diverged_cases{scope="s",instance="a"}', values: '0 1+0x8'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="diverged",own="1",state="due"}', values: '_ 1+0x8'}
       - {series: 'hawser_diverged_unsaved{scope="s",instance="a"}', values: '0+0x9'}
       - {series: 'hawser_diverged_unsaved{scope="s",instance="b"}', values: '0 1+0x8'}
+      - {series: 'hawser_finding{scope="s",instance="b",code="diverged",own="1",state="due"}', values: '_x6 1+0x3'}
     alert_rule_test:
       - eval_time: 1m
         alertname: HawserCommitsDiverged
         exp_alerts:
-          - exp_labels: {severity: warning, scope: s, instance: a}
+          - exp_labels: {severity: warning, scope: s, instance: a, code: diverged}
             exp_annotations:
               runbook_url: "troubleshooting.html#commits-are-not-in-the-clusters-history"
               summary: "a has commits that are missing from the current database after a failover"
               description: "Run hactl diverged to list them. Copy back what you need, and then discard them to clear this alert (rule 740)."
-      - eval_time: 1m
+      - eval_time: 2m
         alertname: HawserCommitsNotSaved
         exp_alerts:
-          - exp_labels: {severity: critical, scope: s, instance: b}
+          - exp_labels: {severity: critical, scope: s, instance: b, code: diverged}
             exp_annotations:
               runbook_url: "troubleshooting.html#commits-are-not-in-the-clusters-history"
               summary: "b does not rejoin the cluster, because it cannot save the commits that a failover left behind"
@@ -383,13 +364,12 @@ tests:
   - name: a new primary lacks a logical slot
     interval: 15s
     input_series:
-      - {series: 'hawser_slots_lost{scope="s",instance="a"}', values: '0 1+0x8'}
-      - {series: 'hawser_slots_lost{scope="s",instance="b"}', values: '0+0x9'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="slot_lost",own="1",state="due"}', values: '_ 1+0x8'}
     alert_rule_test:
       - eval_time: 1m
         alertname: HawserSlotLost
         exp_alerts:
-          - exp_labels: {severity: critical, scope: s, instance: a}
+          - exp_labels: {severity: critical, scope: s, instance: a, code: slot_lost}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-replication-slot-is-lost"
               summary: "a has lost a replication slot"
@@ -398,13 +378,12 @@ tests:
   - name: one member lacks an extension
     interval: 15s
     input_series:
-      - {series: 'hawser_installation_incomplete{scope="s",instance="a"}', values: '0 1+0x8'}
-      - {series: 'hawser_installation_incomplete{scope="s",instance="b"}', values: '0+0x9'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="installation_incomplete",own="1",state="due"}', values: '_ 1+0x8'}
     alert_rule_test:
       - eval_time: 1m
         alertname: HawserInstallationIncomplete
         exp_alerts:
-          - exp_labels: {severity: warning, scope: s, instance: a}
+          - exp_labels: {severity: warning, scope: s, instance: a, code: installation_incomplete}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-member-lacks-something"
               summary: "a lacks something that the database needs, such as the files of an extension"
@@ -413,13 +392,12 @@ tests:
   - name: one member has damaged data
     interval: 15s
     input_series:
-      - {series: 'hawser_data_damaged{scope="s",instance="a"}', values: '0 1+0x8'}
-      - {series: 'hawser_data_damaged{scope="s",instance="b"}', values: '0+0x9'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="data_damaged",own="1",state="due"}', values: '_ 1+0x8'}
     alert_rule_test:
       - eval_time: 1m
         alertname: HawserDataDamaged
         exp_alerts:
-          - exp_labels: {severity: critical, scope: s, instance: a}
+          - exp_labels: {severity: critical, scope: s, instance: a, code: data_damaged}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-member-has-damaged-data"
               summary: "a has corrupted data"
@@ -428,13 +406,12 @@ tests:
   - name: one member has given up its scrub
     interval: 15s
     input_series:
-      - {series: 'hawser_scrub_failed{scope="s",instance="a"}', values: '0 1+0x8'}
-      - {series: 'hawser_scrub_failed{scope="s",instance="b"}', values: '0+0x9'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="scrub_failed",own="1",state="due"}', values: '_ 1+0x8'}
     alert_rule_test:
       - eval_time: 1m
         alertname: HawserScrubFailed
         exp_alerts:
-          - exp_labels: {severity: warning, scope: s, instance: a}
+          - exp_labels: {severity: warning, scope: s, instance: a, code: scrub_failed}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-scrub-was-given-up"
               summary: "a could not finish its background check for corrupted data"
@@ -443,13 +420,12 @@ tests:
   - name: one member has another C library
     interval: 15s
     input_series:
-      - {series: 'hawser_collation_differs{scope="s",instance="a"}', values: '0 1+0x8'}
-      - {series: 'hawser_collation_differs{scope="s",instance="b"}', values: '0+0x9'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="collation_differs",own="1",state="due"}', values: '_ 1+0x8'}
     alert_rule_test:
       - eval_time: 1m
         alertname: HawserCollationDiffers
         exp_alerts:
-          - exp_labels: {severity: critical, scope: s, instance: a}
+          - exp_labels: {severity: critical, scope: s, instance: a, code: collation_differs}
             exp_annotations:
               runbook_url: "troubleshooting.html#collation-version-differs"
               summary: "a sorts text with a different collation library than the one that built its indexes"
@@ -461,8 +437,7 @@ tests:
       - {series: 'patroni_primary{scope="s",instance="a"}', values: '1 0+0x40'}
       - {series: 'patroni_primary{scope="s",instance="b"}', values: '0+0x40'}
       - {series: 'up{job="hawser",instance="c"}', values: '1 0+0x40'}
-      - {series: 'hawser_members{scope="s",instance="a"}', values: '3+0x40'}
-      - {series: 'hawser_members_heard{scope="s",instance="a"}', values: '3 2+0x40'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="member_lost",own="1",state="due"}', values: '_ 1+0x40'}
       - {series: 'hawser_readers{scope="s",instance="a"}', values: '5+0x40'}
       - {series: 'hawser_readers{scope="s",instance="b"}', values: '5+0x40'}
       - {series: 'hawser_readers_heard{scope="s",instance="a"}', values: '5 3+0x40'}
@@ -496,11 +471,12 @@ tests:
     interval: 15s
     input_series:
       - {series: 'hawser_sync_overridden{scope="s",instance="a"}', values: '0 1+0x40'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="not_guaranteed",own="1",state="due"}', values: '_ 1+0x40'}
     alert_rule_test:
       - eval_time: 2m
         alertname: HawserNothingGuaranteed
         exp_alerts:
-          - exp_labels: {severity: critical, scope: s, instance: a}
+          - exp_labels: {severity: critical, scope: s, instance: a, code: not_guaranteed}
             exp_annotations:
               runbook_url: "troubleshooting.html#not-guaranteed"
               summary: "Commits on a do not wait for standbys, although HA_SYNC requires it"
@@ -509,22 +485,23 @@ tests:
   - name: one waits for standbys, one goes on without, the server of a third does not start
     interval: 15s
     input_series:
-      - {series: 'hawser_rule{scope="s",instance="a"}', values: '331 334+0x40'}
-      - {series: 'hawser_rule{scope="t",instance="b"}', values: '331 333+0x40'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="commits_wait",own="1",state="due"}', values: '_ 1+0x40'}
+      - {series: 'hawser_finding{scope="t",instance="b",code="not_guaranteed",own="1",state="due"}', values: '_ 1+0x40'}
       - {series: 'hawser_rule{scope="u",instance="c"}', values: '331 329+0x40'}
+      - {series: 'hawser_finding{scope="u",instance="c",code="stuck",own="1",state="due"}', values: '_ 1+0x40'}
     alert_rule_test:
       - eval_time: 2m
         alertname: HawserCommitsWait
         exp_alerts:
-          - exp_labels: {severity: critical, scope: s, instance: a}
+          - exp_labels: {severity: critical, scope: s}
             exp_annotations:
               runbook_url: "troubleshooting.html#commits-wait"
-              summary: "Commits on a hang, because too few standbys are replicating"
+              summary: "Commits in s hang, because too few standbys are replicating"
               description: "Synchronous replication (HA_SYNC) needs those standbys. Run hactl status, and start the standbys that are down."
       - eval_time: 2m
         alertname: HawserNotSynchronous
         exp_alerts:
-          - exp_labels: {severity: warning, scope: t, instance: b}
+          - exp_labels: {severity: warning, scope: t, instance: b, code: not_guaranteed}
             exp_annotations:
               runbook_url: "troubleshooting.html#not-guaranteed"
               summary: "New commits on b are not confirmed by any standby, although HA_SYNC is on"
@@ -565,30 +542,26 @@ tests:
   - name: a standby stopped streaming and falls behind; paused for an hour; lines of the log are lost
     interval: 15s
     input_series:
-      - {series: 'patroni_replica{scope="s",instance="b"}', values: '1+0x300'}
-      - {series: 'patroni_postgres_streaming{scope="s",instance="b"}', values: '1 0+0x300'}
-      - {series: 'patroni_xlog_location{scope="s",instance="a"}', values: '0+1048576x300'}
-      - {series: 'patroni_xlog_location{scope="s",instance="b"}', values: '0+0x300'}
-      - {series: 'patroni_xlog_replayed_location{scope="s",instance="a"}', values: '0+0x300'}
-      - {series: 'patroni_xlog_replayed_location{scope="s",instance="b"}', values: '0+0x300'}
-      - {series: 'patroni_is_paused{scope="s",instance="a"}', values: '1+0x300'}
+      - {series: 'hawser_finding{scope="s",instance="b",code="standby_not_streaming",own="1",state="due"}', values: '_ 1+0x300'}
+      - {series: 'hawser_finding{scope="s",instance="b",code="standby_lags",own="1",state="due"}', values: '_x64 1+0x236'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="paused",own="1",state="due"}', values: '1+0x300'}
       - {series: 'hawser_log_lost_total{scope="s",instance="a"}', values: '5 5 9+0x300'}
     alert_rule_test:
       - {eval_time: 1m, alertname: HawserStandbyDoesNotStream}
       - eval_time: 4m
         alertname: HawserStandbyDoesNotStream
         exp_alerts:
-          - exp_labels: {severity: warning, scope: s, instance: b}
+          - exp_labels: {severity: warning, scope: s, instance: b, code: standby_not_streaming}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-standby-does-not-follow"
               summary: "The standby b is not replicating from the primary"
               description: "Its copy of the data is falling behind. Run hactl explain to see why."
-      - {eval_time: 15m, alertname: HawserStandbyLags}  # 60 MB
+      - {eval_time: 15m, alertname: HawserStandbyLags}
       - eval_time: 20m
         alertname: HawserStandbyLags
         exp_alerts:
-          - exp_labels: {severity: warning, scope: s, instance: b}
-            exp_annotations: {runbook_url: "troubleshooting.html#a-standby-does-not-follow", summary: "The standby b is 80MiB behind the primary", description: "Queries on that standby can return old data, and a failover to it takes longer. Run hactl status to see the cause."}
+          - exp_labels: {severity: warning, scope: s, instance: b, code: standby_lags}
+            exp_annotations: {runbook_url: "troubleshooting.html#a-standby-does-not-follow", summary: "The standby b is far behind the primary", description: "Queries on that standby can return old data, and a failover to it takes longer. Run hactl status to see the cause."}
       - {eval_time: 50m, alertname: HawserPaused}
       - eval_time: 61m
         alertname: HawserPaused
@@ -601,14 +574,12 @@ tests:
           - exp_labels: {severity: warning, scope: s, instance: a}
             exp_annotations: {runbook_url: "troubleshooting.html#log-lines-are-lost", summary: "a is dropping log lines, because the program that collects its log is too slow", description: "The log has gaps. Check Docker's logging driver, or journald on Debian, and the disk that it writes to."}
 
-  - name: nobody could take over, and a member waits for an operator; two members never could
+  - name: nobody could take over, and a member waits for an operator
     interval: 15s
     input_series:
-      - {series: 'hawser_ready{scope="s",instance="a"}', values: '1 0+0x40'}
-      - {series: 'hawser_members{scope="s",instance="a"}', values: '3+0x40'}
-      - {series: 'hawser_ready{scope="pair",instance="p"}', values: '0+0x40'}
-      - {series: 'hawser_members{scope="pair",instance="p"}', values: '2+0x40'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="not_ready",own="1",state="due"}', values: '_ 1+0x40'}
       - {series: 'hawser_waits_for_operator{scope="s",instance="a"}', values: '0 1+0x40'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="stuck",own="1",state="due"}', values: '_ 1+0x40'}
     alert_rule_test:
       - {eval_time: 1m, alertname: HawserNotReady}  # a standby restarts
       - eval_time: 3m
@@ -630,30 +601,29 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'hawser_settings_problem{scope="s",instance="a"}', values: '0 600+0x10'}
-      - {series: 'patroni_pending_restart{scope="s",instance="a"}', values: '1+0x1500'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="setting_refused",own="1",state="due"}', values: '_ 1+0x10'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="restart_pending",own="1",state="due"}', values: '1+0x1500'}
     alert_rule_test:
       - eval_time: 5m
         alertname: HawserSettingsProblem
         exp_alerts:
-          - exp_labels: {severity: warning, scope: s, instance: a}
+          - exp_labels: {severity: warning, scope: s, instance: a, code: setting_refused}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-setting-is-refused"
-              summary: "a is not using the PostgreSQL settings that you configured, or is using unsafe ones: rule 600"
+              summary: "a is not using the PostgreSQL settings that you configured, or is using unsafe ones: setting_refused"
               description: "Run hactl status to see which setting to correct."
       - {eval_time: 23h, alertname: HawserRestartPending, exp_alerts: []}
       - eval_time: 1445m
         alertname: HawserRestartPending
         exp_alerts:
-          - exp_labels: {severity: warning, scope: s, instance: a}
+          - exp_labels: {severity: warning, scope: s, instance: a, code: restart_pending}
             exp_annotations:
               runbook_url: "troubleshooting.html#pending-restart"
               summary: "A changed setting on a has been waiting for a restart for a day. Run hactl restart --pending."
 
   - interval: 1m
     input_series:
-      - {series: 'hawser_schedules_missed{scope="s",instance="a"}', values: '0 0 1 1'}
-      - {series: 'hawser_schedules_missed{scope="t",instance="b"}', values: '0 0 0 0'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="schedule_missed",own="1",state="due"}', values: '_x2 1+0x1'}
     alert_rule_test:
       - {eval_time: 1m, alertname: HawserScheduleMissed, exp_alerts: []}
       - eval_time: 3m
@@ -666,13 +636,13 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'hawser_secrets_refused{scope="s",instance="a"}', values: '0 1+0x10'}
-      - {series: 'hawser_secrets_rotating{scope="s",instance="a"}', values: '1+0x130'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="secret_refused",own="1",state="due"}', values: '_ 1+0x10'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="rotation_unfinished",own="1",state="due"}', values: '1+0x130'}
     alert_rule_test:
       - eval_time: 5m
         alertname: HawserSecretRefused
         exp_alerts:
-          - exp_labels: {severity: warning, scope: s, instance: a}
+          - exp_labels: {severity: warning, scope: s, instance: a, code: secret_refused}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-secret-is-refused-or-has-two-generations"
               summary: "The Hawser agent on a rejected a secret file, and would fail to restart with it"
@@ -681,7 +651,7 @@ tests:
       - eval_time: 125m
         alertname: HawserRotationUnfinished
         exp_alerts:
-          - exp_labels: {severity: warning, scope: s, instance: a}
+          - exp_labels: {severity: warning, scope: s, instance: a, code: rotation_unfinished}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-secret-is-refused-or-has-two-generations"
               summary: "A secret rotation is unfinished: a has accepted both the old and the new secret for two hours"
@@ -689,12 +659,12 @@ tests:
 
   - interval: 10s
     input_series:
-      - {series: 'hawser_rule{scope="s",instance="a"}', values: '331 318+0x10'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="lease_lapsed",own="1",state="due"}', values: '_ 1+0x10'}
     alert_rule_test:
       - eval_time: 1m
         alertname: HawserLeaseLapsed
         exp_alerts:
-          - exp_labels: {severity: warning, scope: s, instance: a}
+          - exp_labels: {severity: warning, scope: s, instance: a, code: lease_lapsed}
             exp_annotations:
               runbook_url: "troubleshooting.html#writes-stop-for-moments-on-a-busy-machine"
               summary: "The primary a refuses clients, because it did not renew its lease with the other members in time"
@@ -739,45 +709,37 @@ tests:
   - name: a hook of a fails once
     interval: 1m
     input_series:
-      - {series: 'hawser_hook_failures_total{instance="a"}', values: '0 0 0 1+0x30'}
+      - {series: 'hawser_finding{instance="a",code="hook_fails",own="1",state="due"}', values: '_x3 1+0x14 stale'}
     alert_rule_test:
       - {eval_time: 2m, alertname: HawserHookFails}
       - eval_time: 4m
         alertname: HawserHookFails
         exp_alerts:
-          - exp_labels: {severity: warning, instance: a}
+          - exp_labels: {severity: warning, instance: a, code: hook_fails}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-hook-fails"
               summary: "A hook script or the webhook has failed on a. Run hactl status for details."
       - {eval_time: 25m, alertname: HawserHookFails}
 
-  - name: b is delayed and does not stream for now; c streams from the primary instead of its upstream
+  - name: c refuses a setting, and streams from the primary instead of its upstream
     interval: 15s
     input_series:
-      - {series: 'patroni_xlog_location{scope="s",instance="a"}', values: '900000000+0x40'}
-      - {series: 'patroni_xlog_replayed_location{scope="s",instance="b"}', values: '0+0x40'}
-      - {series: 'patroni_replica{scope="s",instance="b"}', values: '1+0x40'}
-      - {series: 'patroni_postgres_streaming{scope="s",instance="b"}', values: '0+0x40'}
-      - {series: 'hawser_delay_seconds{scope="s",instance="b"}', values: '3600+0x40'}
-      - {series: 'hawser_rule{scope="s",instance="b"}', values: '662+0x40'}
-      - {series: 'hawser_rule{scope="s",instance="c"}', values: '661+0x40'}
-      - {series: 'hawser_agent_settings_refused{scope="s",instance="c"}', values: '1+0x40'}
+      - {series: 'hawser_finding{scope="s",instance="c",code="tag_not_in_force",own="1",state="due"}', values: '1+0x40'}
+      - {series: 'hawser_finding{scope="s",instance="c",code="agent_setting_refused",own="1",state="due"}', values: '1+0x40'}
     alert_rule_test:
       - eval_time: 2m
         alertname: HawserAgentSettingsRefused
         exp_alerts:
-          - exp_labels: {severity: warning, scope: s, instance: c}
+          - exp_labels: {severity: warning, scope: s, instance: c, code: agent_setting_refused}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-setting-is-refused"
               summary: "The Hawser agent on c ignores an invalid setting"
               description: "Run hactl status to see which setting to correct."
-      - {eval_time: 9m, alertname: HawserStandbyDoesNotStream}
-      - {eval_time: 9m, alertname: HawserStandbyLags}
       - {eval_time: 4m, alertname: HawserTagNotInForce}
       - eval_time: 6m
         alertname: HawserTagNotInForce
         exp_alerts:
-          - exp_labels: {severity: warning, scope: s, instance: c}
+          - exp_labels: {severity: warning, scope: s, instance: c, code: tag_not_in_force}
             exp_annotations:
               runbook_url: "troubleshooting.html#a-standby-does-not-follow"
               summary: "The standby c is not using its configured upstream server or replay delay"
@@ -788,24 +750,13 @@ tests:
     input_series:
       - {series: 'patroni_primary{scope="s",instance="a"}', values: '1+0x40'}
       - {series: 'patroni_primary{scope="s",instance="b"}', values: '0+0x40'}
-      - {series: 'patroni_replica{scope="s",instance="a"}', values: '0+0x40'}
-      - {series: 'patroni_replica{scope="s",instance="b"}', values: '1+0x40'}
-      - {series: 'patroni_xlog_location{scope="s",instance="a"}', values: '900000000+0x40'}
-      - {series: 'patroni_xlog_replayed_location{scope="s",instance="a"}', values: '0+0x40'}
-      - {series: 'patroni_xlog_replayed_location{scope="s",instance="b"}', values: '900000000+0x40'}
       - {series: 'hawser_document_version{scope="s",instance="a"}', values: '7+0x40'}
       - {series: 'patroni_primary{scope="t",instance="b"}', values: '1+0x40'}
       - {series: 'patroni_primary{scope="t",instance="a"}', values: '0+0x40'}
-      - {series: 'patroni_replica{scope="t",instance="b"}', values: '0+0x40'}
-      - {series: 'patroni_replica{scope="t",instance="a"}', values: '1+0x40'}
-      - {series: 'patroni_xlog_location{scope="t",instance="b"}', values: '1000+0x40'}
-      - {series: 'patroni_xlog_replayed_location{scope="t",instance="b"}', values: '0+0x40'}
-      - {series: 'patroni_xlog_replayed_location{scope="t",instance="a"}', values: '1000+0x40'}
       - {series: 'hawser_document_version{scope="t",instance="b"}', values: '2+0x40'}
     alert_rule_test:
       - {eval_time: 9m, alertname: HawserNoPrimary}
       - {eval_time: 9m, alertname: HawserTwoPrimaries}
-      - {eval_time: 9m, alertname: HawserStandbyLags}
       - {eval_time: 9m, alertname: HawserSettingsBehind}
 
   - name: of two clusters, one loses its primary
@@ -855,14 +806,11 @@ tests:
       - {series: 'hawser_lease_margin_seconds{scope="t",instance="b"}', values: '0.3+0x300'}
       - {series: 'hawser_raft_elections_total{scope="s",instance="a"}', values: '1 2 3+0x300'}
       - {series: 'hawser_raft_elections_total{scope="t",instance="b"}', values: '0+1x300'}
-      - {series: 'hawser_sick{scope="s",instance="a"}', values: '0+0x300'}
-      - {series: 'hawser_sick{scope="t",instance="b"}', values: '1+0x300'}
-      - {series: 'hawser_gateways_wrong{scope="s",instance="a"}', values: '0 1 0+0x300'}
-      - {series: 'hawser_gateways_wrong{scope="t",instance="b"}', values: '1+0x300'}
-      - {series: 'hawser_gateways_unreached{scope="s",instance="a"}', values: '0+0x300'}
-      - {series: 'hawser_gateways_unreached{scope="t",instance="b"}', values: '0+0x300'}
-      - {series: 'hawser_drift{scope="s",instance="a"}', values: '1+0x40 0+0x260'}
-      - {series: 'hawser_drift{scope="t",instance="b"}', values: '1+0x300'}
+      - {series: 'hawser_finding{scope="t",instance="b",code="sick",own="1",state="due"}', values: '1+0x300'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="gateway_wrong",own="1",state="due"}', values: '_ 1 stale'}
+      - {series: 'hawser_finding{scope="t",instance="b",code="gateway_wrong",own="1",state="due"}', values: '1+0x300'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="undeployed",own="1",state="due"}', values: '1+0x40 stale'}
+      - {series: 'hawser_finding{scope="t",instance="b",code="undeployed",own="1",state="due"}', values: '1+0x300'}
     alert_rule_test:
       - eval_time: 1m
         alertname: HawserLeaseWasShort
@@ -883,7 +831,7 @@ tests:
       - eval_time: 2m
         alertname: HawserSick
         exp_alerts:
-          - exp_labels: {severity: critical, scope: t, instance: b}
+          - exp_labels: {severity: critical, scope: t, instance: b, code: sick}
             exp_annotations:
               runbook_url: "troubleshooting.html#sick-stuck-or-writes-fail"
               summary: "PostgreSQL on b hangs or is unreachable, or its disk is full or failing"
@@ -905,23 +853,15 @@ tests:
               summary: "For an hour, the configuration in effect in t has differed from the one that you deployed"
               description: "Run hactl status, and follow the advice in its warnings."
 
-  - name: too few gateways are told, but not of a single machine or a cluster without any
+  - name: one cluster has no gateway, one has too few, and the gateway of a third is full
     interval: 1m
     input_series:
-      - {series: 'hawser_gateways{scope="none",instance="a"}', values: '2+0x20'}
-      - {series: 'hawser_gateways_serving{scope="none",instance="a"}', values: '0+0x20'}
-      - {series: 'hawser_gateways{scope="one",instance="b"}', values: '2+0x20'}
-      - {series: 'hawser_gateways_serving{scope="one",instance="b"}', values: '1+0x20'}
-      - {series: 'hawser_gateways{scope="one",instance="c"}', values: '2+0x20'}
-      - {series: 'hawser_gateways_serving{scope="one",instance="c"}', values: '0+0x20'}
-      - {series: 'hawser_gateways{scope="single",instance="d"}', values: '1+0x20'}
-      - {series: 'hawser_gateways_serving{scope="single",instance="d"}', values: '1+0x20'}
-      - {series: 'hawser_gateways_full{scope="single",instance="d"}', values: '1+0x20'}
-      - {series: 'hawser_gateways_full{scope="one",instance="b"}', values: '0 1 0+0x18'}
-      - {series: 'hawser_gateways_interpreting{scope="single",instance="d"}', values: '1+0x20'}
-      - {series: 'hawser_gateways_interpreting{scope="one",instance="b"}', values: '1+0x5 0+0x14'}
-      - {series: 'hawser_gateways{scope="direct",instance="e"}', values: '0+0x20'}
-      - {series: 'hawser_gateways_serving{scope="direct",instance="e"}', values: '0+0x20'}
+      - {series: 'hawser_finding{scope="none",instance="a",code="no_gateway",own="1",state="due"}', values: '1+0x20'}
+      - {series: 'hawser_finding{scope="one",instance="b",code="one_gateway",own="1",state="due"}', values: '1+0x20'}
+      - {series: 'hawser_finding{scope="single",instance="d",code="gateway_full",own="1",state="due"}', values: '1+0x20'}
+      - {series: 'hawser_finding{scope="one",instance="b",code="gateway_full",own="1",state="due"}', values: '_ 1 stale'}
+      - {series: 'hawser_finding{scope="single",instance="d",code="gateway_interprets",own="1",state="due"}', values: '1+0x20'}
+      - {series: 'hawser_finding{scope="one",instance="b",code="gateway_interprets",own="1",state="due"}', values: '1+0x5 stale'}
     alert_rule_test:
       - eval_time: 3m
         alertname: HawserNoGateway
@@ -961,16 +901,15 @@ tests:
     input_series:
       - {series: 'patroni_primary{scope="s",instance="a"}', values: '0+0x40'}
       - {series: 'patroni_standby_leader{scope="s",instance="a"}', values: '1+0x40'}
-      - {series: 'hawser_site_lag_bytes{scope="s",instance="a"}', values: '0+0x40'}
-      - {series: 'hawser_rule{scope="s",instance="a"}', values: '775+0x12 778+0x28'}
-      - {series: 'hawser_rule{scope="t",instance="b"}', values: '331 787+0x40'}
+      - {series: 'hawser_finding{scope="s",instance="a",code="site_not_followed",own="1",state="due"}', values: '_x13 1+0x28'}
+      - {series: 'hawser_finding{scope="t",instance="b",code="both_sites_write",own="1",state="due"}', values: '_ 1+0x40'}
     alert_rule_test:
       - {eval_time: 5m, alertname: HawserNoPrimary}
       - {eval_time: 4m, alertname: HawserSiteFallsBehind}
       - eval_time: 7m
         alertname: HawserSiteFallsBehind
         exp_alerts:
-          - exp_labels: {severity: critical, scope: s, instance: a}
+          - exp_labels: {severity: critical, scope: s, instance: a, code: site_not_followed}
             exp_annotations:
               runbook_url: "troubleshooting.html#the-other-site-is-not-followed"
               summary: "The standby cluster s is not replicating from the other site, or is far behind"
@@ -978,7 +917,7 @@ tests:
       - eval_time: 1m
         alertname: HawserBothSitesWrite
         exp_alerts:
-          - exp_labels: {severity: critical, scope: t, instance: b}
+          - exp_labels: {severity: critical, scope: t, instance: b, code: both_sites_write}
             exp_annotations:
               runbook_url: "troubleshooting.html#two-primaries"
               summary: "The cluster t and the other site both accept writes"
