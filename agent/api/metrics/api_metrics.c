@@ -161,11 +161,6 @@ put_lease(struct metrics_page *page, const struct picture *p, const struct api_f
                     "hawser_lease_left_seconds",
                     "Remaining time of this node's lease, 0 without one.",
                     p->has_lease ? us_of(mono_sub(view->core->lease.deadline, view->now)) : 0);
-    metrics_gauge(page,
-                  "hawser_lease_left_milliseconds",
-                  "Remaining time of this node's lease in milliseconds, for compatibility with the "
-                  "first release.",
-                  p->has_lease ? (uint64_t)mono_sub(view->core->lease.deadline, view->now) : 0);
     if (api_figures_margin(f, view->now, &margin_ms)) {
         metrics_seconds(page,
                         "hawser_lease_margin_seconds",
@@ -548,10 +543,6 @@ put_problems(struct metrics_page *page, const struct picture *p)
                   api_declared_has_catalog_problem(&p->view->declared));
     metrics_counter(
         page, "hawser_log_lost_total", "Log lines that were dropped.", p->view->log_lost);
-    metrics_counter(page,
-                    "hawser_log_lost",
-                    "Log lines that were dropped, for compatibility with the first release.",
-                    p->view->log_lost);
 }
 
 static void

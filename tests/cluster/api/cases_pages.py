@@ -17,9 +17,8 @@ METRICS = set("""version postgres_running postmaster_start_time primary xlog_loc
     failover_priority""".split())
 NODE_KEYS = {"state", "role", "postmaster_start_time", "server_version", "xlog", "timeline",
              "database_system_identifier", "dcs_last_seen", "patroni", "agent"}
-# Patroni's boards and the first release's ask for these names, though Prometheus prefers others.
-LINT = re.compile(r"^(patroni_xlog\w+location|hawser_log_lost) counter metrics should have"
-                  r"|^hawser_lease_left_milliseconds use base unit")
+# Patroni's boards ask for these names, though Prometheus prefers others.
+LINT = re.compile(r"^patroni_xlog\w+location counter metrics should have")
 
 
 def epoch(node, function):

@@ -175,10 +175,9 @@ def check_alerts():
     golden = read("tests/golden/metrics_primary.txt")
     lint = subprocess.run(["promtool", "check", "metrics"], input=golden, check=False, text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
-    # Boards ask for these names of Patroni and of the first release, which Prometheus dislikes.
+    # Boards ask for these names of Patroni, which Prometheus dislikes.
     found += [f"/metrics: {line}" for line in lint.splitlines()
-              if not re.match(r"(patroni_xlog\w+location|hawser_log_lost) counter metrics should"
-                              r"|hawser_lease_left_milliseconds use base unit", line)]
+              if not re.match(r"patroni_xlog\w+location counter metrics should", line)]
     rules = read("deploy/alerts.yml")
     told = set(re.findall(r"\b(?:patroni|hawser)_[a-z_]+", rules))
     found += [f"deploy/alerts.yml: no agent has {name}" for name in sorted(told)
