@@ -10,8 +10,7 @@ pcp_take_nodes(const struct pcp_session *session, struct gateway_facts *facts)
     facts->n_nodes = 0;
     facts->is_balancing = session->is_balancing;
     facts->is_interpreting = session->is_interpreting;
-    facts->sends_probes = session->sends_probes;
-    facts->is_one_server = session->is_marked && !session->is_balancing;
+    facts->is_one_server = !session->is_balancing;
     facts->read_port = session->read_port;
     if (session->n_children > GATEWAY_SPARE_CHILDREN) {
         facts->n_sessions = session->n_busy;

@@ -222,11 +222,9 @@ take_setting(struct pcp_session *s, const struct fields *f)
         s->is_balancing = strcmp(f->at[2], "0") != 0;
     } else if (f->n >= 3 && strcmp(f->at[1], PCP_PASSING_SETTING) == 0) {
         s->is_interpreting = strcmp(f->at[2], PCP_PASSING) != 0;
-        s->sends_probes = !s->is_interpreting || strcmp(f->at[2], PCP_INTERPRETING) == 0;
     } else if (f->n >= 3 && strcmp(f->at[1], PCP_MARK_SETTING) == 0 &&
                strncmp(f->at[2], PCP_MARK, strlen(PCP_MARK)) == 0 &&
                number_parse(f->at[2] + strlen(PCP_MARK), UINT16_MAX, &port)) {
-        s->is_marked = true;
         s->read_port = (uint16_t)port;
     }
 }

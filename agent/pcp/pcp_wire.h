@@ -51,14 +51,14 @@ enum pcp_verb {
 #define PCP_ROLE_STANDBY 3
 
 /* hapool describes its gateway in a setting that Pgpool only shows: this text, then the read port
- * or 0. A hapool before 0.3.0 leaves no mark, and attaches every standby by itself. */
+ * or 0. */
 #define PCP_MARK_SETTING "backend_data_directory0"
 #define PCP_MARK "hawser read_port="
-/* A second mark, because agents of 0.3.0 accept no more text in the first: sessions pass Pgpool by.
- * The setting belongs to online recovery, which is never used. */
+/* A second mark: sessions pass Pgpool by. The setting belongs to online recovery, which is never
+ * used. */
 #define PCP_PASSING_SETTING "recovery_user"
 #define PCP_PASSING "hawser passing"
-/* Its value otherwise. Without either mark, the gateway may be too old to send probes. */
+/* Its value otherwise. An agent of 0.6.0 expects probes only from a gateway with one of the two. */
 #define PCP_INTERPRETING "hawser interpreting"
 
 struct pcp_op {
@@ -108,8 +108,6 @@ struct pcp_session {
     uint32_t n_busy; /* children that have a client */
     bool is_balancing;
     bool is_interpreting;
-    bool sends_probes;
-    bool is_marked;
     uint16_t read_port;
     struct err err; /* the first refusal; the operations behind it are sent all the same */
 };

@@ -381,28 +381,6 @@ find_lagging_standbys(const struct finder *f)
     }
 }
 
-/* An agent of an earlier release says only how many warnings it has. */
-void
-find_unshared_outlooks(const struct finder *f)
-{
-    const struct api_board *board = f->picture->view->board;
-
-    EACH_MEMBER(m, f->picture)
-    {
-        if (m->is_fresh && !m->is_self && m->status.pg.n_warnings > 0 &&
-            (board == NULL || json_object_get(board->reports, m->address) == NULL)) {
-            finding_advise(finding_add(f,
-                                       m->address,
-                                       "%s has a warning about disk space or vacuum, but has not "
-                                       "sent the details to this member",
-                                       m->name),
-                           named_text("To see the warning and what to do about it, run `hactl "
-                                      "status`, or open the status page of that member."),
-                           NULL);
-        }
-    }
-}
-
 void
 find_unprotected_commits(const struct finder *f)
 {

@@ -1,7 +1,7 @@
 /*
  * The findings about the applications' way to the primary. Each gateway probes that way itself
- * (gateway_roll.h). Raft's leader also asks each Pgpool-II over PCP, which covers gateways of
- * earlier releases, and those that have never started.
+ * (gateway_roll.h). Raft's leader also asks each Pgpool-II over PCP, which covers the gateways
+ * that have never started.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -447,11 +447,9 @@ find_all_gateways_full(const struct finder *f)
         NULL);
 }
 
-/* PCP is asked seldom, so it counts only for gateways that do not probe. */
 void
 find_full_gateways(const struct finder *f)
 {
-    const struct core *core = f->picture->core;
     const struct gateway_roll *roll = roll_of(f);
 
     for (const struct gateway_entry *g = roll->at; g < roll->at + roll->n; g++) {
@@ -467,22 +465,6 @@ find_full_gateways(const struct finder *f)
             finding_advise(finding, FULL_TO_DO, NULL);
             put_text(finding, "subject", g->host);
             finding_set_item(finding, g->name);
-        }
-    }
-    for (uint32_t i = 0; core->raft.is_ready && roll->n == 0 && i < core->gateways.n; i++) {
-        const struct gateway_view *g = &core->gateways.at[i];
-        char what[160];
-
-        if (gateway_is_full(g)) {
-            (void)snprintf(what,
-                           sizeof what,
-                           " is full and refuses new clients: all %u connections are in use (the "
-                           "limit is PGPOOL_NUM_INIT_CHILDREN)",
-                           g->view.max_sessions);
-            json_t *finding = add_about(f, g, what);
-
-            finding_advise(finding, FULL_TO_DO, NULL);
-            finding_set_own(f, finding);
         }
     }
 }
@@ -520,8 +502,7 @@ find_interpreting_gateways(const struct finder *f)
     for (const struct gateway_view *g = all->at; g < all->at + all->n; g++) {
         if (g->has_view && g->view.is_interpreting) {
             finding_advise(add_about(f, g, " " GATEWAY_INTERPRETING_WARNING),
-                           named_text("If the gateway is older than Hawser 0.4.0, update it. "
-                                      "Otherwise, its log shows the setting that causes this (on a "
+                           named_text("The gateway's log shows the setting that causes this (on a "
                                       "Swarm, run `deploy/hawser logs pgpool`). Remove that "
                                       "setting from hawser.env or compose.yml, and deploy again."),
                            NULL);

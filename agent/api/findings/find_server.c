@@ -10,7 +10,6 @@
 #include "agent/core/replication/sound.h"
 #include "agent/core/view/damage.h"
 #include "base/command_name.h"
-#include "base/level.h"
 #include "base/quote.h"
 
 #define WORDS_MAX (400 + COMMAND_NAME_MAX)

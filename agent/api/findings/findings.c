@@ -212,7 +212,7 @@ carry_over(const struct picture *p, const json_t *known, json_t *list)
         if (former_text != NULL) {
             put_text(kept, "text", former_text);
         }
-        put_text(kept, "id", text); /* release 0.4.0 has the member in it */
+        put_text(kept, "id", text); /* a stored one may have the member in it */
         if (!is_carried) {
             picture_time(p->wall_ms, text);
             put_text(kept, "last_known", text);

@@ -182,33 +182,6 @@ gateway_roll_forget(struct gateway_roll *roll, struct mono now)
     return n_before - roll->n;
 }
 
-bool
-gateway_roll_take_unprobed(struct gateway_roll *roll,
-                           size_t n_serving,
-                           size_t n_older,
-                           struct mono seen_at)
-{
-    const struct gateway_entry *vanished = NULL;
-    size_t n_heard = 0;
-    size_t n_silent = 0;
-
-    for (const struct gateway_entry *g = roll->at; g < roll->at + roll->n; g++) {
-        if (g->kind == GATEWAY_KIND_PGPOOL && mono_sub(seen_at, g->heard_at) >= GATEWAY_FAILS_MS) {
-            vanished = g;
-            n_silent++;
-        } else {
-            n_heard += g->kind == GATEWAY_KIND_PGPOOL;
-        }
-    }
-    if (vanished == NULL || n_older == 0 || n_serving <= n_heard ||
-        n_heard + n_silent <= n_serving - n_older) {
-        return false;
-    }
-    take_out(roll, (size_t)(vanished - roll->at));
-    roll->version++;
-    return true;
-}
-
 enum gateway_way
 gateway_roll_way(const struct gateway_entry *g, struct gateway_primary primary, struct mono now)
 {

@@ -71,14 +71,6 @@ bool gateway_roll_hear(struct gateway_roll *roll, const json_t *word, struct mon
 /* Takes out those that have vanished, and returns how many. */
 size_t gateway_roll_forget(struct gateway_roll *roll, struct mono now);
 
-/* A Pgpool-II of an earlier release does not probe, and yet replaces one that did. `n_serving` have
- * answered over PCP, all of them at `seen_at` or later, and `n_older` of them are of such a
- * release. The others keep their entries, even if they are silent. True if the roll has changed. */
-bool gateway_roll_take_unprobed(struct gateway_roll *roll,
-                                size_t n_serving,
-                                size_t n_older,
-                                struct mono seen_at);
-
 /* It has stopped, or says nothing any more. */
 bool gateway_roll_has_vanished(const struct gateway_entry *g, struct mono now);
 

@@ -285,7 +285,7 @@ a_good_probe_of_an_earlier_primary_counts_only_shortly_after_its_end(void **stat
 }
 
 static void
-a_crash_loop_or_an_earlier_release_leaves_no_gateway_to_be_missed(void **state)
+a_crash_loop_leaves_no_gateway_to_be_missed(void **state)
 {
     (void)state;
     hear("a", 50, "", false);
@@ -295,10 +295,6 @@ a_crash_loop_or_an_earlier_release_leaves_no_gateway_to_be_missed(void **state)
     hear("d", 0, "", false);
     assert_string_equal(look(), "Healthy:");
     assert_int_equal(board.gateways.n, 1);
-    board.gateways.at[0].kind = GATEWAY_KIND_PGPOOL;
-    assert_false(gateway_roll_take_unprobed(&board.gateways, 1, 1, mono_add(core.now, 14000)));
-    assert_false(gateway_roll_take_unprobed(&board.gateways, 0, 0, mono_add(core.now, 15000)));
-    assert_true(gateway_roll_take_unprobed(&board.gateways, 1, 1, mono_add(core.now, 15000)));
 }
 
 static void
@@ -311,9 +307,7 @@ a_gateway_that_is_cut_off_stays_in_the_count(void **state)
     hear("b", 50, "", false);
     hear("a", 40, "", false);
     hear("b", 0, "", false);
-    roll->at[0].kind = roll->at[1].kind = GATEWAY_KIND_PGPOOL;
-    assert_false(gateway_roll_take_unprobed(roll, 2, 0, core.now)); /* "a" answers PCP */
-    assert_false(gateway_roll_take_unprobed(roll, 3, 1, core.now)); /* beside an older one */
+    roll->at[0].kind = GATEWAY_KIND_PGPOOL;
     roll->at[1].kind = GATEWAY_KIND_PGBOUNCER;
     hear("a", 1, "a login through it timed out", false);
     hear("a", 0, "a login through it timed out", true); /* Docker restarts it */
@@ -481,7 +475,7 @@ diverged_commits_are_a_note_only_after_a_failover_that_needed_no_consent(void **
     struct pg_diverged_facts *d = &scene_peer(&core, 2)->status.pg.diverged;
 
     (void)state;
-    core.state.level = LEVEL_CONSENT;
+    core.state.level = LEVEL_CURRENT;
     *d = (struct pg_diverged_facts){.n_cases = 1, .n_commits = 4};
     assert_non_null(strstr(look(), "diverged"));
     d->first_timeline = d->last_timeline = 1;
@@ -554,8 +548,7 @@ main(void)
         cmocka_unit_test_setup(what_a_member_has_reported_is_shared_and_outlasts_it, set_up),
         cmocka_unit_test_setup(a_gateway_is_expected_until_it_leaves_or_is_replaced, set_up),
         cmocka_unit_test_setup(a_gateway_that_is_cut_off_stays_in_the_count, set_up),
-        cmocka_unit_test_setup(a_crash_loop_or_an_earlier_release_leaves_no_gateway_to_be_missed,
-                               set_up),
+        cmocka_unit_test_setup(a_crash_loop_leaves_no_gateway_to_be_missed, set_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
