@@ -469,15 +469,6 @@ postgres_set_certificates(struct postgres *pg, const char *server, const char *c
 }
 
 void
-postgres_demand_tls(struct postgres *pg)
-{
-    if (pg_tls_demand(pg) && pg_postmaster_is_real(pg)) {
-        pg_hba_put_in_force(pg);
-        pg_owned_put_back(pg);
-    }
-}
-
-void
 postgres_set_sync(struct postgres *pg, const struct sync_names *names)
 {
     pg_sync_set(pg, names);

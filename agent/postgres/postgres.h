@@ -80,9 +80,6 @@ int postgres_set_certificates(struct postgres *pg,
                               const char *cas,
                               struct err *err) HA_MUST_CHECK;
 
-/* All members' servers have certificates: from now on they are verified, and TLS is required. */
-void postgres_demand_tls(struct postgres *pg);
-
 /* Whom commits wait for as long as this is a primary: in the settings from the next start on, and
  * at once in a running server, where on_sync tells when all of it uses them. */
 void postgres_set_sync(struct postgres *pg, const struct sync_names *names);

@@ -23,7 +23,7 @@ struct pg_tls {
     struct pg_text cas;
     char cert_option[PG_PATH_MAX + 32];
     char key_option[PG_PATH_MAX + 32];
-    /* What other servers are verified with; "" while some of them may have no certificate. */
+    /* What other servers are verified with; "" = the server has no TLS. */
     char verify_with[PG_PATH_MAX];
     uint64_t refused_ms; /* when the server last kept its old TLS settings at a reload; 0 = never */
     uint64_t retried_ms;
@@ -94,19 +94,11 @@ pg_tls_set(struct postgres *pg, const char *server, const char *cas, struct err 
     pg_tls_free(pg);
     pg_text_add_bytes(&t->server, server, strlen(server));
     pg_text_add_bytes(&t->cas, cas, strlen(cas));
+    path_of(pg, CA_FILE, t->verify_with);
     path_of(pg, SERVER_FILE, path);
     (void)snprintf(t->cert_option, sizeof t->cert_option, "--ssl_cert_file=%s", path);
     (void)snprintf(t->key_option, sizeof t->key_option, "--ssl_key_file=%s", path);
     return pg_tls_write(pg, err);
-}
-
-bool
-pg_tls_demand(struct postgres *pg)
-{
-    const bool is_new = pg->tls->verify_with[0] == '\0';
-
-    path_of(pg, CA_FILE, pg->tls->verify_with);
-    return is_new;
 }
 
 const char *

@@ -25,10 +25,7 @@ pg_tls_set(struct postgres *pg, const char *server, const char *cas, struct err 
 /* Writes them again, for a start: PostgreSQL's user could have changed them. */
 int pg_tls_write(struct postgres *pg, struct err *err) HA_MUST_CHECK;
 
-/* From now on other servers are verified. False if they already were. */
-bool pg_tls_demand(struct postgres *pg);
-
-/* What they are verified with; "" before that. */
+/* What other servers are verified with; "" before pg_tls_set(). */
 const char *pg_tls_ca_file(const struct postgres *pg);
 
 /* Options of the server's command line, which ALTER SYSTEM cannot override. Returns how many. */

@@ -63,7 +63,7 @@ struct postgres_config {
     const char *init_scripts;    /* /docker-entrypoint-initdb.d, or "" */
     const char *client_networks; /* CIDRs of clients, comma between; "" = all (scram) */
     const char *server_env;      /* the variables of our own that the server gets: base/names.h */
-    bool has_readers; /* the cluster may grow to HA_MEMBERS_MAX: more WAL senders and slots */
+    bool has_readers;            /* the cluster may grow to HA_MEMBERS_MAX: PG_REPLICATION_LIMIT */
     bool is_client_tls_required;
     bool logs_to_files;                /* by the logging collector, into state_dir/postgresql-log */
     const char *hba_file, *ident_file; /* the operator's lines; "" = none */
