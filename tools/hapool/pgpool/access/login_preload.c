@@ -269,16 +269,13 @@ login_at_server(SSL *server)
 
 /* ---- a cached connection ---- */
 
-/* The module of 0.4.0 answers with a null. Where not all roles log in by SCRAM, the age of the
- * connection then decides alone, as in that release. */
 static bool
 is_session_current(SSL *server, const char *question)
 {
     struct talk m;
 
     talk_write(server, 'Q', question, strlen(question) + 1);
-    return talk_read_result(server, "TCN", &m) &&
-           (strcmp(m.body, "off") == 0 || (m.body[0] == 0 && !lookup_is_on()));
+    return talk_read_result(server, "TCN", &m) && strcmp(m.body, "off") == 0;
 }
 
 /* After false, an answer may be half read, so the cache must be dropped. */

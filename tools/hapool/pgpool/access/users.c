@@ -22,7 +22,7 @@
 #define FILE_BYTES_MAX (1024 * 1024)
 #define APPS ".apps"
 #define AGAIN_MS 1000
-#define REFUSED_AGAIN_MS 10000 /* an agent of an earlier version has no such route */
+#define REFUSED_AGAIN_MS 10000 /* a refusal seldom ends within a second */
 
 static struct users listed;
 

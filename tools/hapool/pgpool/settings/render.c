@@ -385,11 +385,10 @@ render_passfiles(const struct hapool_config *c, struct err *err)
 uint32_t
 pgpool_first_nodes(const struct hapool_config *c, const struct hapool_fact *fact)
 {
-    const bool is_one_server = !c->is_balancing;
     uint32_t nodes = aim_node(c, fact->primary);
 
     for (unsigned i = 0; i < c->n_nodes; i++) {
-        nodes |= fact->is_standby[i] && !(is_one_server && nodes != 0) ? 1U << i : 0;
+        nodes |= fact->is_standby[i] && (c->is_balancing || nodes == 0) ? 1U << i : 0;
     }
     return nodes;
 }

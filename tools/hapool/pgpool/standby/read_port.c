@@ -92,7 +92,7 @@ read_port_follow(const struct hapool_config *config,
     routes.gone = aim->gone;
     relay_route(config, routes);
     if (fact->reign != 0) {
-        relay_route_cancels(!config->is_balancing ? NULL : &fact->peers);
+        relay_route_cancels(config->is_balancing ? &fact->peers : NULL);
     }
     if (config->port_read != 0 && announced != routes.preferred) {
         announced = routes.preferred;
