@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/fit.h"
-#include "base/quote.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/common/polling.h"
 
@@ -50,15 +49,11 @@ present_value(const struct answers *pages, const struct stock *stock)
 }
 
 void
-import_stock_sift(const struct change *ch, const struct patroni_file *file, json_t *warnings)
+import_stock_sift(const struct change *ch, const struct patroni_file *file)
 {
     struct polling polling = {.change = ch};
     const struct answers *pages = polling_ask_all(&polling, "/hawser/settings/node");
-    bool keeps_sizes = false;
 
-    for (size_t i = 0; i < pages->n; i++) {
-        keeps_sizes |= picture_bool(pages->at[i].json, "import_keeps_sizes");
-    }
     for (const struct stock *s = STOCK; s < STOCK + HA_COUNT_OF(STOCK); s++) {
         const char *value = picture_text(json_object_get(file->settings, s->name), "value");
         const char *present = present_value(pages, s);
@@ -66,31 +61,18 @@ import_stock_sift(const struct change *ch, const struct patroni_file *file, json
         if (!is_stock(s, value) || *present == '\0') {
             continue;
         }
-        if (keeps_sizes) {
-            json_t *why =
-                is_stock(s, present)
-                    ? json_string("this is initdb's default value, which this cluster already has")
-                    : json_sprintf(
-                          named_format(
-                              "%s is only initdb's default value, and would replace this cluster's "
-                              "%s. To use it anyway, set it with hactl settings set"),
-                          value,
-                          present);
+        json_t *why =
+            is_stock(s, present)
+                ? json_string("this is initdb's default value, which this cluster already has")
+                : json_sprintf(
+                      named_format(
+                          "%s is only initdb's default value, and would replace this cluster's "
+                          "%s. To use it anyway, set it with hactl settings set"),
+                      value,
+                      present);
 
-            (void)json_object_set_new(file->left_out, s->name, why);
-            (void)json_object_del(file->settings, s->name);
-        } else if (!is_stock(s, present)) {
-            (void)json_array_append_new(
-                warnings,
-                json_sprintf(
-                    named_format(
-                        "the import changes %s from %s to %s, which is only PostgreSQL's default. "
-                        "To keep the earlier value, run: hactl settings unset %s"),
-                    s->name,
-                    present,
-                    value,
-                    quote_shell(s->name).text));
-        }
+        (void)json_object_set_new(file->left_out, s->name, why);
+        (void)json_object_del(file->settings, s->name);
     }
     polling_end(&polling);
 }

@@ -7,8 +7,7 @@
 #include "tools/hactl/common/change.h"
 #include "tools/hactl/settings/patroni_file.h"
 
-/* For each that would replace a size of this cluster: a new installation leaves the value out, and
- * any other takes it as before, with a line in `warnings`. */
-void import_stock_sift(const struct change *ch, const struct patroni_file *file, json_t *warnings);
+/* Moves each one for which this cluster has a value to file->left_out. */
+void import_stock_sift(const struct change *ch, const struct patroni_file *file);
 
 #endif

@@ -123,7 +123,7 @@ take_settings(const struct import *im)
     const char *key;
     json_t *change;
 
-    import_stock_sift(im->ch, &im->file, im->warnings);
+    import_stock_sift(im->ch, &im->file);
     sift_libraries(im, "shared_preload_libraries");
     sift_libraries(im, "session_preload_libraries");
     sift_settings(im);
