@@ -30,11 +30,6 @@ class Literal(NamedTuple):
     calls: tuple  # the functions whose arguments it is in, the innermost last
 
 
-def is_for_older_agents(path):
-    """The sentences of released versions cannot change, and these files may read them."""
-    return bool(re.fullmatch(r"tools/hactl/\w+/older\w*\.c", path))
-
-
 def literals(source):
     calls = []
     for token in TOKEN.finditer(source):

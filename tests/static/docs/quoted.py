@@ -7,7 +7,7 @@ import re
 import subprocess
 
 from statements import ROOT, read
-from wording import is_for_older_agents, literals
+from wording import literals
 
 PAGE = "docs/troubleshooting.md"
 PRODUCT = ["agent", "base", "store", "trust", "fence", "deploy", "container", "tools/client",
@@ -40,8 +40,6 @@ def product_strings():
     paths = subprocess.run(["git", "ls-files", *PRODUCT], cwd=ROOT, check=True,
                            stdout=subprocess.PIPE, text=True).stdout.split()
     for path in paths:
-        if is_for_older_agents(path):
-            continue
         if path.endswith((".c", ".h", ".def")):
             yield from (found.text.replace('\\"', '"') for found in literals(read(path)))
         elif path.endswith((".sh", ".js", "/hawser")):

@@ -38,7 +38,7 @@ def searched_in_c(tree):
             for found in wording.literals(tree.text(path)):
                 if found.calls[-1:] and found.calls[-1] in wording.COMPARISONS:
                     searched.append((path, found.start, found.text))
-                elif not wording.is_for_older_agents(path):
+                else:
                     written.append(found.text)
     return searched, "\n".join(written)
 
@@ -62,7 +62,6 @@ def rule_wording(tree):
     for path, at, text in [*searched, *searched_in_scripts(tree)]:
         phrase = max(re.split(r"%[\d*]*(?:\[.*?\]|\w+)", text), key=len)
         is_prose = re.search(r"[a-z]{2} | [a-z]{2}", phrase)
-        if is_prose and phrase in written and not wording.is_for_older_agents(path) and \
-                phrase not in FOREIGN | FORMATS | wording.API_VALUES:
+        if is_prose and phrase in written and phrase not in FOREIGN | FORMATS | wording.API_VALUES:
             yield (path, tree.text(path).count("\n", 0, at) + 1,
                    f'"{phrase}" is our own wording: decide by a code (base/reasons.def)')
