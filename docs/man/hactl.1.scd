@@ -24,10 +24,8 @@ One of the cluster's secrets also works, because an agent can use it to prove th
 is the right one. Without either, *hactl* can only read information, and it warns that the
 agents are not verified.
 
-*hactl* never falls back to plain HTTP automatically. An old agent, which still uses
-protocol version 1, does not support TLS. To contact one, give its address as
-http://_HOST_:_PORT_. To protect your terminal, *hactl* prints control characters in an
-agent's response as question marks.
+*hactl* never falls back to plain HTTP automatically. To protect your terminal, *hactl*
+prints control characters in an agent's response as question marks.
 
 *hactl* also accepts the command lines of *patronictl*, the tool of the cluster manager
 Patroni. Those commands take the name of a cluster, _CLUSTER_, which is optional in
