@@ -35,7 +35,7 @@ struct caller_config {
 
 /* Copied by call_start(). */
 struct call_request {
-    const char *url;    /* https://host:port, or http:// for an agent of level 1 */
+    const char *url;    /* https://host:port, or http://host:port */
     const char *target; /* path and query; NULL: only /hawser/ca, verified and proven */
     const char *body;   /* NULL: GET; else POST */
     const char *method; /* instead of POST, or NULL; a constant text, which is not copied */

@@ -222,6 +222,8 @@ a_declaration_is_signed_and_taken(void **state)
     ASK(&said, "level", "hold");
     check_status(&said, EXIT_YES);
     assert_string_equal(agents[0].posted[2], "/hawser/level/hold {}");
+    ASK(&said, "members", "--dead", "n1");
+    check_status(&said, EXIT_USAGE);
     ASK(&said, "level", "up");
     check_status(&said, EXIT_USAGE);
 }

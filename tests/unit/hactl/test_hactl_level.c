@@ -12,6 +12,7 @@
 
 #include <cmocka.h>
 
+#include "agent/core/io/rules.h"
 #include "tools/hactl/status/render.h"
 
 static void
@@ -73,9 +74,37 @@ members_of_two_versions_are_told(void **state)
     (void)json_object_set_new(level, "wish", json_string("held"));
     print_level(page, false, text, sizeof text);
     assert_non_null(strstr(text, "To make the update final, run: hactl level release"));
-    (void)json_object_del(page, "level"); /* an agent of before */
+    (void)json_object_del(page, "level");
     print_level(page, true, text, sizeof text);
     assert_string_equal(text, "Level (protocol version): unknown\n");
+    print_level(page, false, text, sizeof text);
+    assert_non_null(strstr(text, "protocol version is too old"));
+    json_decref(page);
+}
+
+static void
+an_old_level_offers_no_rollback_and_no_release(void **state)
+{
+    json_t *page = read_golden("status_healthy.json");
+    json_t *members = json_object_get(page, "members");
+    char text[8192];
+
+    (void)state;
+    (void)json_object_set_new(json_object_get(page, "level"), "in_force", json_integer(8));
+    (void)json_object_set_new(json_object_get(page, "level"), "wish", json_string("held"));
+    (void)json_object_set_new(json_array_get(members, 1), "level_highest", json_integer(8));
+    for (int is_whole = 0; is_whole < 2; is_whole++) {
+        print_level(page, is_whole, text, sizeof text);
+        assert_non_null(strstr(text, "protocol version is too old"));
+    }
+    (void)json_object_set_new(json_array_get(members, 0), "rule", json_integer(RULE_MIGRATING));
+    for (int is_whole = 0; is_whole < 2; is_whole++) {
+        print_level(page, is_whole, text, sizeof text);
+        assert_non_null(strstr(text, "converting the cluster state from protocol version 8"));
+        assert_non_null(strstr(text, "on these members: n2 (0.1.0)\n"));
+        assert_null(strstr(text, "can still roll back"));
+        assert_null(strstr(text, "level release"));
+    }
     json_decref(page);
 }
 
@@ -84,6 +113,7 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(members_of_two_versions_are_told),
+        cmocka_unit_test(an_old_level_offers_no_rollback_and_no_release),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -21,14 +21,13 @@
 static char *
 make(const struct uri_options *options, bool is_read_only)
 {
-    json_t *picture =
-        json_loads("{\"port_database\": 5432, \"level\": {\"in_force\": 2}, \"members\": ["
-                   "{\"kind\": \"database\", \"address\": \"10.0.0.1\"},"
-                   "{\"kind\": \"witness\", \"address\": \"10.0.0.3\"},"
-                   "{\"kind\": \"database\", \"address\": \"x/?sslmode=disable\"},"
-                   "{\"kind\": \"database\", \"address\": \"fd00::2\"}]}",
-                   0,
-                   NULL);
+    json_t *picture = json_loads("{\"port_database\": 5432, \"members\": ["
+                                 "{\"kind\": \"database\", \"address\": \"10.0.0.1\"},"
+                                 "{\"kind\": \"witness\", \"address\": \"10.0.0.3\"},"
+                                 "{\"kind\": \"database\", \"address\": \"x/?sslmode=disable\"},"
+                                 "{\"kind\": \"database\", \"address\": \"fd00::2\"}]}",
+                                 0,
+                                 NULL);
     char *uri = uri_make(picture, options, is_read_only);
 
     json_decref(picture);

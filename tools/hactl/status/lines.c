@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/io/rules.h"
+#include "base/level.h"
 #include "base/manual.h"
 #include "tools/hactl/output/json.h"
 #include "tools/hactl/output/progress.h"
@@ -275,7 +276,7 @@ is_one_version(const json_t *members)
     return true;
 }
 
-/* "n1 (0.1.0), n3 (0.1.0)": who does not speak that level, or does not answer. */
+/* "n1 (0.6.0), n3 (0.6.0)": who does not speak that level, or does not answer. */
 static void
 print_missing(const json_t *members, long long level, FILE *to)
 {
@@ -304,6 +305,40 @@ is_anybody_missing(const json_t *members, long long level)
     return false;
 }
 
+static bool
+is_anybody_migrating(const json_t *members)
+{
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        if (picture_int(json_array_get(members, i), "rule") == RULE_MIGRATING) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Below LEVEL_OLDEST_RUN, the agents either convert the state or are of an old release. */
+static void
+print_low_level(const json_t *members, long long in_force, FILE *to)
+{
+    if (!is_anybody_migrating(members)) {
+        (void)fprintf(to,
+                      "Update: the cluster's protocol version is too old for this release (%s), so "
+                      "warnings can be missing from its status, and commands can fail. See "
+                      "docs/guide/upgrades.md#coming-from-an-older-release\n",
+                      HAWSER_VERSION);
+        return;
+    }
+    (void)fprintf(to,
+                  "Update: Hawser is converting the cluster state from protocol version %lld, and "
+                  "starts PostgreSQL afterwards. You cannot roll back after the conversion.",
+                  in_force);
+    if (is_anybody_missing(members, LEVEL_OLDEST_RUN)) {
+        (void)fputs(" Start the new release on these members: ", to);
+        print_missing(members, LEVEL_OLDEST_RUN, to);
+    }
+    (void)fputc('\n', to);
+}
+
 void
 render_update(const json_t *picture, FILE *to)
 {
@@ -312,13 +347,17 @@ render_update(const json_t *picture, FILE *to)
     const bool is_held = strcmp(picture_text(picture, "level.wish"), "held") == 0;
     const long long highest = highest_of(members);
 
-    if (in_force == 0) { /* founding, or an agent of before there were levels */
+    if (in_force == 0 && json_object_get(picture, "level") != NULL) { /* not created yet */
         return;
     }
     if (!is_one_version(members)) {
         (void)fputs("Versions: ", to);
         print_missing(members, highest + 1, to); /* which is all of them */
         (void)fputc('\n', to);
+    }
+    if (in_force < LEVEL_OLDEST_RUN) {
+        print_low_level(members, in_force, to);
+        return;
     }
     if (highest <= in_force) {
         if (is_held) {
@@ -355,6 +394,11 @@ render_level(const json_t *picture, FILE *to)
         return;
     }
     (void)fprintf(to, "Level (protocol version): %lld", in_force);
+    if (in_force < LEVEL_OLDEST_RUN) {
+        (void)fputc('\n', to);
+        print_low_level(members, in_force, to);
+        return;
+    }
     if (highest <= in_force) {
         (void)fprintf(
             to,

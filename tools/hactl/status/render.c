@@ -510,7 +510,7 @@ render_history(const json_t *page, FILE *to)
     table_print(&t, to);
 }
 
-/* What an operator has to do by a rule; agents of older versions do not say it. */
+/* What an operator has to do by a rule. */
 static void
 print_to_do(const json_t *page, const char *path, FILE *to)
 {
