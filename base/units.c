@@ -14,7 +14,7 @@
 static const struct unit {
     enum units_kind kind;
     uint64_t factor;
-    const char *released; /* NULL = earlier releases do not know it */
+    const char *released; /* the stored spelling; NULL = a smaller unit is stored */
     const char *words;
 } UNITS[] = {
     {UNITS_BYTES, UINT64_C(1) << 40, NULL, "t tb tib"},
@@ -112,7 +112,7 @@ units_respell(enum units_kind kind, const char *text, char out[UNITS_TEXT_MAX])
     const struct unit *largest = NULL;
     uint64_t value;
 
-    REQUIRE(kind != UNITS_MILLISECONDS, "earlier releases read milliseconds only without a unit");
+    REQUIRE(kind != UNITS_MILLISECONDS, "milliseconds are stored without a unit");
     if (*typed == '\0' || !units_parse(kind, text, &value)) {
         return false;
     }

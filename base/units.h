@@ -19,8 +19,8 @@ enum units_kind { UNITS_BYTES, UNITS_SECONDS, UNITS_MILLISECONDS };
 /* False, and `out` is not touched, for any other text and for more than 2^50. */
 bool units_parse(enum units_kind kind, const char *text, uint64_t *out);
 
-/* Writes the value as every release reads it: a whole number with kB, MB or GB, or with s, min, h
- * or d. False if `text` has that form already, or is no such value. */
+/* Writes the value as it is stored and passed on: a whole number with kB, MB or GB, or with s, min,
+ * h or d. False if `text` has that form already, or is no such value. */
 bool units_respell(enum units_kind kind, const char *text, char out[UNITS_TEXT_MAX]);
 
 /* Writes a span for a message, in the largest unit that divides it: "1 minute", "90 seconds". */

@@ -273,7 +273,8 @@ fold(char *text)
     return text;
 }
 
-const char *
+/* Returns the spelling that the agents store, so that another one is not taken for a change. */
+static const char *
 document_canonical(const char *section, const char *name, const char *value)
 {
     const struct document_entry entry = {document_section_of(section), "", name, value};
@@ -313,7 +314,7 @@ struct reader {
     struct err doubts;
 };
 
-/* No fault: 0.1.0 printed and read such texts as they stand. */
+/* No fault: a saved file may mean such a text as it stands. */
 static void
 note_doubt(struct reader *r, const char *doubt)
 {

@@ -48,13 +48,6 @@ bool document_is_cut_off(const json_t *parsed, const json_t *original);
 /* Takes the quotes off a value that is one quoted string, in place. Others stay as they are. */
 void document_unquote(char *value);
 
-/*
- * Returns the spelling of a variable's or a tag's value that every release accepts. hactl sends
- * that spelling, because an agent before 0.3.0 stores what it gets. The result can be longer than
- * `value` ("4w" becomes "28d"), and lives at least as long.
- */
-const char *document_canonical(const char *section, const char *name, const char *value);
-
 /* In the options of a role or a database, changes keywords to lower case and tabs to spaces. The
  * length of `value` does not change. */
 void document_fold_keywords(const char *section, char *value);

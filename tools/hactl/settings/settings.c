@@ -39,15 +39,13 @@ change_of(const char *op, const char *scope, const char *word)
 
     char *value = strchr(name, '=');
     const char *section = strncmp(name, "HA_", 3) == 0 ? "agent" : "postgres";
-    const char *canonical = NULL;
 
     if (value != NULL) {
         *value++ = 0;
         document_unquote(value);
-        canonical = document_canonical(section, name, value);
     }
     if (name[0] != 0 && (value != NULL) == (strcmp(op, "set") == 0)) {
-        change = document_change(op, section, scope, name, canonical);
+        change = document_change(op, section, scope, name, value);
     }
     free(name);
     return change;

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/label.h"
-#include "store/document/tag.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/membership/members.h"
 #include "tools/hactl/output/json.h"
@@ -101,14 +100,11 @@ show(struct context *c)
 
 /* ---- set and unset ---- */
 
-/* An agent before 0.3.0 stores what it gets. Without a value, the tag is unset. */
+/* Without a value, the tag is unset. */
 static json_t *
 tag_change(const char *address, const char *name, const char *value)
 {
-    const struct document_entry entry = {DOCUMENT_TAG, address, name, value};
-
-    return value == NULL ? document_change("unset", SECTION, address, name, NULL)
-                         : document_change("set", SECTION, address, name, tag_canonical(&entry));
+    return document_change(value == NULL ? "unset" : "set", SECTION, address, name, value);
 }
 
 static enum exit_status
