@@ -79,7 +79,7 @@ struct peer_config {
     uint16_t port;           /* HA_PEER_PORT; the same on every member */
     const uint8_t *secret;   /* cluster secret; copied, wiped on close */
     size_t secret_len;
-    const uint8_t *key; /* own private one, 32 bytes; copied. NULL: none is shown, as at level 1 */
+    const uint8_t *key; /* own private one, 32 bytes; copied. NULL: none is shown */
     struct peer_callbacks callbacks;
 };
 

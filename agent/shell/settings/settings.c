@@ -8,7 +8,6 @@
 #include "agent/postgres/settings/pg_declared.h"
 #include "agent/postgres/settings/pg_running.h"
 #include "agent/shell/http/audit.h"
-#include "base/level.h"
 #include "base/reason.h"
 #include "store/document/document_mask.h"
 

@@ -82,7 +82,6 @@ AUDIT = {
     "on the loop: a few entries are read; whole trees go in the pool or in a job": """
         postgres/settings/pg_adopt.c conf_files_walk
         postgres/bootstrap/pg_diverged.c opendir
-        postgres/settings/pg_least.c opendir
         postgres/datadir/pg_neighbours.c opendir
         postgres/datadir/pg_side.c opendir
         postgres/replication/pg_slots_lost.c opendir""",

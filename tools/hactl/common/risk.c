@@ -2,7 +2,6 @@
 
 #include "tools/hactl/common/picture.h"
 
-/* Agents of earlier releases do not know the request, and have their last regular look. */
 bool
 risk_look_afresh(const struct context *c, const struct answers *answers)
 {

@@ -173,7 +173,7 @@ begin(struct upgrade *u, const json_t *picture)
     json_t *body = json_pack(
         "{s:s,s:I,s:s,s:s}", "step", "begin", "to", (json_int_t)u->to, "goal", goal, "mode", mode);
 
-    if (o->upgrade.allows_one_copy) { /* older agents refuse the key */
+    if (o->upgrade.allows_one_copy) {
         (void)json_object_set_new(body, "one_copy", json_true());
     }
     return post(u, &u->holder, body);
