@@ -24,7 +24,7 @@ struct pooler_word {
     char name[POOLER_NAME_MAX];
     uint8_t says;      /* enum pooler_says */
     uint64_t hold_id;  /* of BUSY, OVERDUE and QUIET */
-    bool takes_notice; /* of HERE: it answers a notice, which gateways before 0.4.0 do not */
+    bool takes_notice; /* of HERE: it answers a notice, which is optional in the HTTP API */
 };
 
 #endif

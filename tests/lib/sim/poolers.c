@@ -21,7 +21,7 @@ void
 poolers_start(struct sim *sim, unsigned n)
 {
     sim->n_poolers = n;
-    sim->poolers[1].takes_notice = !sim->is_staged; /* the first is of an earlier release */
+    sim->poolers[1].takes_notice = !sim->is_staged; /* the first takes none */
     look_again(sim);
 }
 

@@ -309,7 +309,9 @@ static bool
 is_anybody_migrating(const json_t *members)
 {
     for (size_t i = 0; i < json_array_size(members); i++) {
-        if (picture_int(json_array_get(members, i), "rule") == RULE_MIGRATING) {
+        const int64_t rule = picture_int(json_array_get(members, i), "rule");
+
+        if (rule == RULE_MIGRATING || rule == RULE_OLD_AGENT_RUNS) {
             return true;
         }
     }
