@@ -79,7 +79,6 @@ services:
       HA_OPERATOR_SECRET_FILE: /run/secrets/operator_secret
       HA_BREAKGLASS_SECRET_FILE: /run/secrets/breakglass_secret
       HA_POOLER_SECRET_FILE: /run/secrets/pooler_secret
-      HA_LEGACY_SECRETS: ${HA_LEGACY_SECRETS:-}
       HA_PEER_PORT: ${HA_PEER_PORT:-7420}
       HA_HTTP_PORT: ${HA_HTTP_PORT:-8008}
       HA_HTTP_TLS: ${HA_HTTP_TLS:-}
@@ -92,7 +91,6 @@ services:
       TZ: ${TZ:-Etc/UTC}
       HACTL_TZ: ${HACTL_TZ:-}
       HAWSER_COMMAND: ${HAWSER_COMMAND:-}
-      HA_EVENTS: ${HA_EVENTS:-}
       HA_HOOK_TIMEOUT_MS: ${HA_HOOK_TIMEOUT_MS:-}
       HA_WEBHOOK_URL: ${HA_WEBHOOK_URL:-}
       HA_BACKUP: ${HA_BACKUP:-}
@@ -200,7 +198,6 @@ services:
       PGPOOL_READ_PORT: ${PGPOOL_READ_PORT:-}
       PGPOOL_READ_SESSIONS: ${PGPOOL_READ_SESSIONS:-}
       PGPOOL_QUEUE_MS: ${PGPOOL_QUEUE_MS:-}
-      PGPOOL_MAX_POOL: ${PGPOOL_MAX_POOL:-4}
       PGPOOL_LOAD_BALANCE: ${PGPOOL_LOAD_BALANCE:-}
       PGPOOL_CONF: ${PGPOOL_CONF:-}
       PGPOOL_HBA: ${PGPOOL_HBA:-}

@@ -32,7 +32,6 @@ services:
       HA_OPERATOR_SECRET_FILE: /run/secrets/operator_secret
       HA_BREAKGLASS_SECRET_FILE: /run/secrets/breakglass_secret
       HA_POOLER_SECRET_FILE: /run/secrets/pooler_secret
-      HA_LEGACY_SECRETS: ${HA_LEGACY_SECRETS:-}
       HA_PEER_PORT: ${HA_PEER_PORT:-7420}
       HA_HTTP_PORT: ${HA_HTTP_PORT:-8008}
       HA_HTTP_TLS: ${HA_HTTP_TLS:-}

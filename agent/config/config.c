@@ -31,7 +31,6 @@ read_cluster_id(struct config *out, struct err *err)
     return config_parse_cluster_id("HA_CLUSTER_ID", out->cluster_id, &out->core.cluster_id, err);
 }
 
-/* The stack passes STACK and not a default for HA_SCOPE, which an earlier image would refuse. */
 static int
 read_scope(struct config *out, struct err *err)
 {
@@ -514,7 +513,7 @@ read_all(struct config *out, struct err *err)
         return rc;
     }
     note_environment(out);
-    config_env_warn_of_spans(out);
+    config_env_warn_of_values(out);
     if ((rc = check_sync(&out->core, err)) != HA_OK) {
         return rc;
     }

@@ -139,7 +139,6 @@ struct config {
     char webhook_url[CONFIG_HOSTS_MAX];
     struct secret_text webhook_secret;
     uint32_t hook_timeout_ms;
-    bool has_all_events;
 
     /* HA_NOTIFY. A start only reports why its file cannot be read; --check refuses that. */
     char notify_text[10240];

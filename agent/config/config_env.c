@@ -105,12 +105,13 @@ config_warn(struct config *config, const char *fmt, ...)
 
 /* It includes the gateways' variables, so that `haagent --check` covers all of hawser.env. */
 void
-config_env_warn_of_spans(struct config *config)
+config_env_warn_of_values(struct config *config)
 {
     for (const struct config_variable *v = ROWS; v->name != NULL; v++) {
         struct err warning = {0};
 
         spelling_warn(v->name, get(v->name), &warning);
+        (void)variable_note_removed(v, get(v->name), &warning);
         if (warning.text[0] != 0) {
             config_warn(config, "%s", warning.text);
         }
@@ -185,8 +186,7 @@ config_read_value(const char *name, struct config *out, struct err *err)
     }
     if (len < strlen(text.bytes)) {
         config_warn(out,
-                    "%s: spaces around the value are ignored. Hawser 0.1.0 kept them; if you need "
-                    "them, set %s instead",
+                    "%s: spaces around the value are ignored. If you need them, set %s instead",
                     file,
                     name);
     }

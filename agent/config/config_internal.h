@@ -26,8 +26,9 @@ int config_env_secrets(struct secrets *out, unsigned wanted, struct err *err) HA
 
 void config_warn(struct config *config, const char *fmt, ...) HA_PRINTF(2, 3);
 
-/* Adds a warning for each span in the environment whose unit is almost certainly a mistake. */
-void config_env_warn_of_spans(struct config *config);
+/* Adds a warning for each removed variable in the environment, and for each span whose unit is
+ * almost certainly a mistake. */
+void config_env_warn_of_values(struct config *config);
 
 /* Copies a text that must fit. `fallback` stands in when the variable is not set. */
 int config_text(const char *name, const char *fallback, char *out, size_t size, struct err *err)

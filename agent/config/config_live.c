@@ -46,6 +46,10 @@ find_live(const char *name, size_t len, struct err *err)
         if (distance == 0 && v->live != LIVE_NEVER) {
             return v;
         }
+        if (distance == 0 && v->is_removed) {
+            (void)err_set(err, HA_EINVAL, "%s: this variable was removed. %s", v->name, v->help);
+            return NULL;
+        }
         if (distance == 0) {
             (void)err_set(err,
                           HA_EINVAL,
@@ -54,7 +58,7 @@ find_live(const char *name, size_t len, struct err *err)
                           v->name);
             return NULL;
         }
-        if (distance < best) {
+        if (distance < best && !v->is_removed) {
             best = distance;
             like = v->name;
         }
@@ -89,16 +93,18 @@ file_value(const struct config_file *file, const char *name)
 static int
 add_line(struct config_file *file, const struct envfile *line, struct err *err)
 {
-    const struct config_variable *v = find_live(line->name, strlen(line->name), err);
+    const struct config_variable *v =
+        variable_find(CONFIG_VARIABLES, line->name, strlen(line->name));
     const size_t room = sizeof file->lines - file->len;
 
-    if (v == NULL) {
+    if ((v == NULL || !v->is_removed) &&
+        (v = find_live(line->name, strlen(line->name), err)) == NULL) {
         return HA_EINVAL;
     }
     if (envfile_unquote(line->value, envfile_is_verbatim(v->name), err) != HA_OK) {
         return err_prefix(err, "%s", v->name);
     }
-    if (line->value[0] == 0) {
+    if (line->value[0] == 0 && !v->is_removed) {
         return err_set(err, HA_EINVAL, "the value is empty; to use the default, remove the line");
     }
     if (v->live == LIVE_CLUSTER) {
@@ -146,7 +152,21 @@ config_live_warn_of_file(const struct config_file *file, struct err *warnings)
 {
     for (const struct config_variable *v = CONFIG_VARIABLES; v->name != NULL; v++) {
         spelling_warn(v->name, file_value(file, v->name), warnings);
+        (void)variable_note_removed(v, file_value(file, v->name), warnings);
     }
+}
+
+int
+config_live_refuse_removed(const struct config *config, struct err *err)
+{
+    struct err faults = {0};
+
+    for (const struct config_variable *v = CONFIG_VARIABLES; v->name != NULL; v++) {
+        if (!variable_note_removed(v, config_env_foreign(v->name), &faults)) {
+            (void)variable_note_removed(v, file_value(&config->file, v->name), &faults);
+        }
+    }
+    return faults.code == HA_OK ? HA_OK : err_set(err, HA_EINVAL, "%s", faults.text);
 }
 
 int
@@ -448,6 +468,21 @@ config_live_warn_of_change(const struct document *before,
     for (size_t at = 0; document_next(candidate, &at, &entry);) {
         if (entry.section == DOCUMENT_AGENT && !document_has(before, &entry)) {
             spelling_warn(entry.name, entry.value, warnings);
+        }
+    }
+}
+
+void
+config_live_warn_of_stored(const struct document *doc, struct err *warnings)
+{
+    struct document_entry entry;
+
+    for (size_t at = 0; document_next(doc, &at, &entry);) {
+        if (entry.section == DOCUMENT_AGENT) {
+            (void)variable_note_removed(
+                variable_find(CONFIG_VARIABLES, entry.name, strlen(entry.name)),
+                entry.value,
+                warnings);
         }
     }
 }

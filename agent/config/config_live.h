@@ -15,6 +15,9 @@
 /* After config_from_env(): reads HA_SETTINGS_FILE, and judges it and HA_NODE_LABELS. */
 int config_live_begin(struct config *config, struct err *err) HA_MUST_CHECK;
 
+/* For --check: HA_EINVAL names the removed variables of the environment and of that file. */
+int config_live_refuse_removed(const struct config *config, struct err *err) HA_MUST_CHECK;
+
 /* Reads a file of NAME=value lines and checks its names. It may wait for a file system. */
 int config_live_read_file(const char *path, struct config_file *out, struct err *err) HA_MUST_CHECK;
 
@@ -58,5 +61,8 @@ void config_live_warn_of_file(const struct config_file *file, struct err *warnin
 void config_live_warn_of_change(const struct document *before,
                                 const struct document *candidate,
                                 struct err *warnings);
+
+/* Adds a warning for each removed variable that the document has. Nothing else reads those. */
+void config_live_warn_of_stored(const struct document *doc, struct err *warnings);
 
 #endif

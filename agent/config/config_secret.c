@@ -38,7 +38,10 @@ print_secret(enum secret_purpose purpose, struct err *err)
     struct secrets secrets;
     int rc = config_env_secrets(&secrets, SECRET_BIT(purpose), err);
 
+    /* `hawser rotate` has a new value judged here. A derived one is printed even if its source is
+     * weak, because the gateways need it. */
     if (secrets.of[purpose].is_given) {
+        rc = secrets_judge(&secrets, err);
         (void)secret_text_unmark(&secrets.of[purpose].generations[SECRET_USED]);
     }
     if (rc == HA_OK && secrets.of[purpose].n == 0) {
@@ -47,13 +50,6 @@ print_secret(enum secret_purpose purpose, struct err *err)
                      "%s_FILE is not set, and there is no other secret to derive it from. Set it "
                      "to the path of a file that contains this secret",
                      secrets_variable(purpose));
-    } else if (rc == HA_OK && purpose == SECRET_CLUSTER && !secrets.of[purpose].is_given &&
-               secrets.legacy == SECRETS_LEGACY_USE) {
-        rc = err_set(
-            err,
-            HA_EINVAL,
-            "with HA_LEGACY_SECRETS=use, this cluster secret is not text and cannot be printed. To "
-            "get a printable secret, rotate it as docs/guide/security.md describes");
     } else if (rc == HA_OK &&
                (puts(secrets_used(&secrets, purpose)->bytes) < 0 || fflush(stdout) != 0)) {
         rc = err_set(err, HA_EIO, "cannot write to standard output");

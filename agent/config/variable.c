@@ -219,6 +219,20 @@ variable_find(const struct config_variable *table, const char *name, size_t len)
     return NULL;
 }
 
+bool
+variable_note_removed(const struct config_variable *v, const char *value, struct err *faults)
+{
+    char why[HA_ERR_TEXT_MAX];
+
+    if (v == NULL || !v->is_removed || value == NULL || value[0] == 0 ||
+        strcasecmp(value, v->fallback) == 0) {
+        return false;
+    }
+    (void)snprintf(why, sizeof why, "this variable was removed, and has no effect. %s", v->help);
+    (void)err_add(faults, why, "%s", v->name);
+    return true;
+}
+
 int
 config_parse_cluster_id(const char *name, const char *value, uint64_t *out, struct err *err)
 {

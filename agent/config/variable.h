@@ -71,6 +71,7 @@ struct config_variable {
     const char *otherwise;   /* the default as a value, where `fallback` is prose; "" = zero */
     const char *short_below; /* a shorter span, such as "1h", gets a warning about its unit */
     unsigned scale;          /* the field gets so many times the number */
+    bool is_removed;         /* `fallback` is its harmless value, and `help` the advice */
 
     /* For the agent: */
     bool is_other;       /* it does not read it */
@@ -111,6 +112,12 @@ int variable_read(const struct config_variable *v,
 /* The row of the first `len` bytes of `name`, or NULL. A table ends with a row without a name. */
 const struct config_variable *
 variable_find(const struct config_variable *table, const char *name, size_t len);
+
+/*
+ * Adds the name and the advice to `faults`, which begins zeroed, if the variable is a removed one
+ * and `value` asks for something. `v` and `value` may be NULL. True if it has added them.
+ */
+bool variable_note_removed(const struct config_variable *v, const char *value, struct err *faults);
 
 /* Copies a text that must fit. */
 int config_parse_text(const char *name, const char *value, char *out, size_t size, struct err *err)

@@ -10,41 +10,40 @@
 static const struct {
     const char *name;
     uint8_t level;
-    bool needs_asking; /* HA_EVENTS=all; so it is with each new kind */
 } KINDS[HAPPENED_KIND_COUNT] = {
-    [HAPPENED_FIRST_PRIMARY] = {"first_primary", LOG_LEVEL_INFO, false},
-    [HAPPENED_FAILOVER] = {"failover", LOG_LEVEL_WARN, false},
-    [HAPPENED_SWITCHOVER_BEGIN] = {"switchover_begin", LOG_LEVEL_INFO, false},
-    [HAPPENED_SWITCHOVER_END] = {"switchover_end", LOG_LEVEL_INFO, false},
-    [HAPPENED_SWITCHOVER_CANCELED] = {"switchover_canceled", LOG_LEVEL_WARN, false},
-    [HAPPENED_PRIMARY_LOST] = {"primary_lost", LOG_LEVEL_ERROR, false},
-    [HAPPENED_PRIMARY_BACK] = {"primary_back", LOG_LEVEL_INFO, false},
-    [HAPPENED_NODE_LOST] = {"node_lost", LOG_LEVEL_WARN, false},
-    [HAPPENED_NODE_BACK] = {"node_back", LOG_LEVEL_INFO, false},
-    [HAPPENED_GUARANTEE_LOST] = {"guarantee_lost", LOG_LEVEL_WARN, false},
-    [HAPPENED_GUARANTEE_BACK] = {"guarantee_back", LOG_LEVEL_INFO, false},
-    [HAPPENED_READINESS_LOST] = {"readiness_lost", LOG_LEVEL_WARN, false},
-    [HAPPENED_READINESS_BACK] = {"readiness_back", LOG_LEVEL_INFO, false},
-    [HAPPENED_MEMBER_ADDED] = {"member_added", LOG_LEVEL_INFO, false},
-    [HAPPENED_MEMBER_REMOVED] = {"member_removed", LOG_LEVEL_INFO, false},
-    [HAPPENED_PAUSED] = {"paused", LOG_LEVEL_WARN, false},
-    [HAPPENED_RESUMED] = {"resumed", LOG_LEVEL_INFO, false},
-    [HAPPENED_BACKUP_DONE] = {"backup_done", LOG_LEVEL_INFO, false},
-    [HAPPENED_BACKUP_FAILED] = {"backup_failed", LOG_LEVEL_ERROR, false},
-    [HAPPENED_POLICY_WEAKENED] = {"policy_weakened", LOG_LEVEL_WARN, true},
-    [HAPPENED_FINDING_BEGAN] = {"finding_began", LOG_LEVEL_WARN, true},
-    [HAPPENED_FINDING_ENDED] = {"finding_ended", LOG_LEVEL_INFO, true},
-    [HAPPENED_ROLE_CHANGE] = {"role_change", LOG_LEVEL_INFO, false},
-    [HAPPENED_MAJORITY_LOST] = {"majority_lost", LOG_LEVEL_ERROR, false},
-    [HAPPENED_MAJORITY_BACK] = {"majority_back", LOG_LEVEL_INFO, false},
-    [HAPPENED_ARCHIVER_FAILING] = {"archiver_failing", LOG_LEVEL_ERROR, false},
-    [HAPPENED_ARCHIVER_BACK] = {"archiver_back", LOG_LEVEL_INFO, false},
-    [HAPPENED_PROMOTION_VETOED] = {"promotion_vetoed", LOG_LEVEL_ERROR, false},
-    [HAPPENED_DIVERGED] = {"diverged", LOG_LEVEL_WARN, false},
-    [HAPPENED_SLOT_LOST] = {"slot_lost", LOG_LEVEL_ERROR, false},
-    [HAPPENED_DATA_DAMAGED] = {"data_damaged", LOG_LEVEL_ERROR, true},
-    [HAPPENED_DATA_REPAIRED] = {"data_repaired", LOG_LEVEL_INFO, true},
-    [HAPPENED_PRE_PROMOTE] = {"pre_promote", LOG_LEVEL_INFO, false},
+    [HAPPENED_FIRST_PRIMARY] = {"first_primary", LOG_LEVEL_INFO},
+    [HAPPENED_FAILOVER] = {"failover", LOG_LEVEL_WARN},
+    [HAPPENED_SWITCHOVER_BEGIN] = {"switchover_begin", LOG_LEVEL_INFO},
+    [HAPPENED_SWITCHOVER_END] = {"switchover_end", LOG_LEVEL_INFO},
+    [HAPPENED_SWITCHOVER_CANCELED] = {"switchover_canceled", LOG_LEVEL_WARN},
+    [HAPPENED_PRIMARY_LOST] = {"primary_lost", LOG_LEVEL_ERROR},
+    [HAPPENED_PRIMARY_BACK] = {"primary_back", LOG_LEVEL_INFO},
+    [HAPPENED_NODE_LOST] = {"node_lost", LOG_LEVEL_WARN},
+    [HAPPENED_NODE_BACK] = {"node_back", LOG_LEVEL_INFO},
+    [HAPPENED_GUARANTEE_LOST] = {"guarantee_lost", LOG_LEVEL_WARN},
+    [HAPPENED_GUARANTEE_BACK] = {"guarantee_back", LOG_LEVEL_INFO},
+    [HAPPENED_READINESS_LOST] = {"readiness_lost", LOG_LEVEL_WARN},
+    [HAPPENED_READINESS_BACK] = {"readiness_back", LOG_LEVEL_INFO},
+    [HAPPENED_MEMBER_ADDED] = {"member_added", LOG_LEVEL_INFO},
+    [HAPPENED_MEMBER_REMOVED] = {"member_removed", LOG_LEVEL_INFO},
+    [HAPPENED_PAUSED] = {"paused", LOG_LEVEL_WARN},
+    [HAPPENED_RESUMED] = {"resumed", LOG_LEVEL_INFO},
+    [HAPPENED_BACKUP_DONE] = {"backup_done", LOG_LEVEL_INFO},
+    [HAPPENED_BACKUP_FAILED] = {"backup_failed", LOG_LEVEL_ERROR},
+    [HAPPENED_POLICY_WEAKENED] = {"policy_weakened", LOG_LEVEL_WARN},
+    [HAPPENED_FINDING_BEGAN] = {"finding_began", LOG_LEVEL_WARN},
+    [HAPPENED_FINDING_ENDED] = {"finding_ended", LOG_LEVEL_INFO},
+    [HAPPENED_ROLE_CHANGE] = {"role_change", LOG_LEVEL_INFO},
+    [HAPPENED_MAJORITY_LOST] = {"majority_lost", LOG_LEVEL_ERROR},
+    [HAPPENED_MAJORITY_BACK] = {"majority_back", LOG_LEVEL_INFO},
+    [HAPPENED_ARCHIVER_FAILING] = {"archiver_failing", LOG_LEVEL_ERROR},
+    [HAPPENED_ARCHIVER_BACK] = {"archiver_back", LOG_LEVEL_INFO},
+    [HAPPENED_PROMOTION_VETOED] = {"promotion_vetoed", LOG_LEVEL_ERROR},
+    [HAPPENED_DIVERGED] = {"diverged", LOG_LEVEL_WARN},
+    [HAPPENED_SLOT_LOST] = {"slot_lost", LOG_LEVEL_ERROR},
+    [HAPPENED_DATA_DAMAGED] = {"data_damaged", LOG_LEVEL_ERROR},
+    [HAPPENED_DATA_REPAIRED] = {"data_repaired", LOG_LEVEL_INFO},
+    [HAPPENED_PRE_PROMOTE] = {"pre_promote", LOG_LEVEL_INFO},
 };
 
 const char *
@@ -52,13 +51,6 @@ cluster_event_name(uint8_t kind)
 {
     REQUIRE(kind < HAPPENED_KIND_COUNT && KINDS[kind].name != NULL, "every kind has a row");
     return KINDS[kind].name;
-}
-
-bool
-cluster_event_is_basic(uint8_t kind)
-{
-    REQUIRE(kind < HAPPENED_KIND_COUNT, "every kind has a row");
-    return !KINDS[kind].needs_asking;
 }
 
 uint8_t

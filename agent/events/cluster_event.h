@@ -79,9 +79,6 @@ struct cluster_event_source {
 /* The stable name of a kind, such as "node_lost". */
 const char *cluster_event_name(uint8_t kind);
 
-/* Hooks and webhooks that were written for 0.3.0 know this kind: HA_EVENTS=basic. */
-bool cluster_event_is_basic(uint8_t kind);
-
 /* The enum log_level of a kind. */
 uint8_t cluster_event_level(uint8_t kind);
 

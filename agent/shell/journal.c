@@ -93,8 +93,7 @@ journal_add(struct agent *agent, const struct cluster_event *event)
                    cluster_event_name(event->kind),
                    "%s",
                    event->text);
-    if (agent->hooks != NULL &&
-        (agent->config.has_all_events || cluster_event_is_basic(event->kind))) {
+    if (agent->hooks != NULL) {
         hooks_notify(agent->hooks, event, &source);
     }
 }

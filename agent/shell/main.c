@@ -570,6 +570,9 @@ check(uint64_t memory)
     if (rc == HA_OK) {
         rc = config_live_begin(&config, &err);
     }
+    if (rc == HA_OK && (rc = config_live_refuse_removed(&config, &err)) == HA_OK) {
+        rc = secrets_judge(&config.secrets, &err);
+    }
     if (rc == HA_OK) {
         rc = agent_certificates_load(&config, &trust, &err);
         trust_keeper_close(&trust);
@@ -614,6 +617,36 @@ check(uint64_t memory)
            config.core.declaration.primary);
     config_wipe(&config);
     return 0;
+}
+
+/* A damaged state counts as that of a cluster, so that the start reports the damage. */
+static bool
+may_create_cluster(const struct config *c)
+{
+    char version[CONFIG_PATH_MAX + sizeof "/PG_VERSION"];
+    struct durable durable = {0};
+    struct err err = {0};
+
+    (void)PATH_FORMAT(version, "%s/PG_VERSION", c->pgdata);
+    if (c->core.is_joining || c->core.cluster_id != 0 || c->backup.restore_from[0] != 0 ||
+        access(version, F_OK) == 0 ||
+        first_release_check(fs_posix(), c->state_dir, &err) != HA_ENOTFOUND) {
+        return false;
+    }
+    const int rc = durable_load(fs_posix(), c->state_dir, &durable, &err);
+
+    return rc == HA_ENOTFOUND || (rc == HA_OK && durable.id == 0 && durable.cluster_id == 0);
+}
+
+/* An existing database must start with a weak secret, because a rotation needs it running. */
+static int
+judge_secrets_of_new_cluster(const struct config *config, struct err *err)
+{
+    return secrets_judge(&config->secrets, err) == HA_OK || !may_create_cluster(config)
+               ? HA_OK
+               : err_prefix(err,
+                            "a new cluster needs strong, separate secrets (to join an existing "
+                            "cluster that has this secret, set HA_JOIN=on)");
 }
 
 /* Returns only if that fails. */
@@ -673,7 +706,8 @@ main(int argc, char **argv)
     place_drop_privileges();
     again_keep_environment();
     if (config_from_env(&agent.config, self_search_patiently, &err) != HA_OK ||
-        config_live_begin(&agent.config, &err) != HA_OK) {
+        config_live_begin(&agent.config, &err) != HA_OK ||
+        judge_secrets_of_new_cluster(&agent.config, &err) != HA_OK) {
         fprintf(stderr, "haagent: %s\n", err.text);
         return 1;
     }

@@ -48,7 +48,7 @@ serve_ui() {
     end_session
     doing ''
     exec 8> >(docker run --rm -i --network host --read-only --cap-drop ALL --log-driver none --no-healthcheck \
-        -e "HA_URL=$(HA_HTTP_TLS=required agents_url)" -e "$(as_hactl)" -e HA_LEGACY_SECRETS \
+        -e "HA_URL=$(HA_HTTP_TLS=required agents_url)" -e "$(as_hactl)" \
         -e SSH_CONNECTION -e DISPLAY -e WAYLAND_DISPLAY -e USER -e SUDO_USER \
         --entrypoint /usr/bin/tini "$reader" -- sh -c "$UI_RUN_HACTL" sh "$@" | open_printed_link)
     printf '%s\n\n' "$files" >&8

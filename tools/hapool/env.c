@@ -50,3 +50,13 @@ env_read(enum config_to gateway, struct hapool_config *out, struct err *err)
     }
     return HA_OK;
 }
+
+int
+env_check_removed(struct err *err)
+{
+    *err = (struct err){0};
+    for (const struct config_variable *v = VARIABLES; v->name != NULL; v++) {
+        (void)variable_note_removed(v, getenv(v->name), err);
+    }
+    return err->code;
+}

@@ -15,4 +15,7 @@ const char *env_get(const char *name);
 /* Reads the rows of variables.def that have a field for `gateway`, TO_PGPOOL or TO_PGBOUNCER. */
 int env_read(enum config_to gateway, struct hapool_config *out, struct err *err);
 
+/* Names the removed variables that have a value, with their advice. */
+int env_check_removed(struct err *err) HA_MUST_CHECK;
+
 #endif

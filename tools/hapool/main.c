@@ -458,6 +458,9 @@ run(struct hapool *h)
     notify_open(getenv("NOTIFY_SOCKET"), getenv("WATCHDOG_USEC"));
     h->signals = signalfd(-1, &set, SFD_CLOEXEC);
     secrets_warn(&h->config.secrets, warn, NULL);
+    if (env_check_removed(&err) != HA_OK) {
+        warn(NULL, err.text);
+    }
     if (!h->config.is_strict) {
         warn(NULL,
              "HA_GATEWAY_LOGINS=lenient: hostssl rules do not force this gateway's clients to use "
@@ -557,6 +560,10 @@ main(int argc, char **argv)
         return 1;
     }
     if (strcmp(mode, "--check") == 0) {
+        if (env_check_removed(&err) != HA_OK || secrets_judge(&h.config.secrets, &err) != HA_OK) {
+            (void)fprintf(stderr, "hapool: %s\n", err.text);
+            return 1;
+        }
         (void)printf("the environment is valid: %u servers, %s %u.%u\n",
                      h.config.n_nodes,
                      h.driver->title,

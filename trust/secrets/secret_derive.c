@@ -49,18 +49,6 @@ secret_derive_cluster(const struct secret_text *password, struct secret_text *ou
 }
 
 int
-secret_derive_legacy(const struct secret_text *password, struct secret_text *out)
-{
-    out->len = KEY_BYTES;
-    out->bytes[KEY_BYTES] = 0;
-    return key_derive((const uint8_t *)password->bytes,
-                      password->len,
-                      "hawser cluster v1",
-                      "",
-                      (uint8_t *)out->bytes);
-}
-
-int
 secret_derive_purpose(const struct secret_text *cluster, const char *name, struct secret_text *out)
 {
     char label[64];

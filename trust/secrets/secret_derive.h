@@ -14,9 +14,6 @@
 int secret_derive_cluster(const struct secret_text *password,
                           struct secret_text *out) HA_MUST_CHECK;
 
-/* The same as programs of level 1 made it: not stretched, and bytes instead of text. */
-int secret_derive_legacy(const struct secret_text *password, struct secret_text *out) HA_MUST_CHECK;
-
 /* The secret for the purpose of that name, out of the cluster secret: 64 hexadecimal digits. */
 int secret_derive_purpose(const struct secret_text *cluster,
                           const char *name,

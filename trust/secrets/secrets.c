@@ -17,6 +17,7 @@
 #define PASSWORD_BITS 40
 #define VARIABLE_MAX 48
 #define SOURCE_MAX (VARIABLE_MAX + SECRET_PATH_MAX)
+#define IF_IN_USE ". If your cluster already uses this secret, rotate it (docs/guide/security.md)"
 
 static const struct {
     const char *name;
@@ -82,24 +83,6 @@ get(secrets_env_fn env, const char *name, const char *suffix)
 }
 
 static int
-find_legacy(struct secrets *s, secrets_env_fn env, struct err *err)
-{
-    static const char *const WORDS[] = {"off", "use", "accept"};
-    const char *value = get(env, "HA_LEGACY_SECRETS", "");
-
-    for (unsigned i = 0; i < HA_COUNT_OF(WORDS); i++) {
-        if (value == NULL || strcasecmp(value, WORDS[i]) == 0) {
-            s->legacy = (enum secrets_legacy)i;
-            return HA_OK;
-        }
-    }
-    return err_set(err,
-                   HA_EINVAL,
-                   "HA_LEGACY_SECRETS=%.40s: unknown value. Use one of: off, use, accept",
-                   value);
-}
-
-static int
 guard_process(secrets_env_fn env, struct err *err)
 {
     const char *value = get(env, "HA_CORE_DUMPS", "");
@@ -146,14 +129,14 @@ find(struct secret *secret, const char *variable, secrets_env_fn env, struct err
 static int
 find_all(struct secrets *s, secrets_env_fn env, struct err *err)
 {
-    int rc = find_legacy(s, env, err);
+    int rc = HA_OK;
 
     for (unsigned p = SECRET_COUNT; rc == HA_OK && p-- > 0;) {
         if ((s->wanted & SECRET_BIT(p)) == 0) {
             continue;
         }
         rc = find(&s->of[p], PURPOSES[p].variable, env, err);
-        if (!s->of[p].is_given || (p == SECRET_CLUSTER && s->legacy == SECRETS_LEGACY_ACCEPT)) {
+        if (!s->of[p].is_given) {
             s->wanted |= SECRET_BIT(p > SECRET_CLUSTER ? SECRET_CLUSTER : SECRET_SUPERUSER);
         }
     }
@@ -213,50 +196,69 @@ load(struct secret *secret, unsigned p, unsigned g, struct err *err)
     return secret_text_read(name, NULL, path, &secret->generations[g], err);
 }
 
-/* Stacks from migasfree-swarm give PCP the superuser's password. */
 static bool
-is_superusers(const struct secrets *s, const struct secret_text *text)
+has_value(const struct secrets *s, unsigned p, const struct secret_text *text)
 {
-    const struct secret_text *passwords = s->of[SECRET_SUPERUSER].generations;
+    const struct secret_text *values = s->of[p].generations;
 
     return text->len > 0 &&
-           (is_same(text, &passwords[SECRET_USED]) || is_same(text, &passwords[SECRET_OTHER]));
+           (is_same(text, &values[SECRET_USED]) || is_same(text, &values[SECRET_OTHER]));
 }
 
+/* A fault that `known` has too is not reported; it may be NULL. */
 static int
-judge(const struct secrets *s, unsigned p, unsigned g, struct err *err)
+judge(const struct secrets *s, const struct secrets *known, unsigned p, unsigned g, struct err *err)
 {
     const struct secret_text *text = &s->of[p].generations[g];
+    const bool is_derived = !s->of[p].is_given && s->of[p].paths[g][0] == 0;
+    const bool is_known = known != NULL && has_value(known, p, text);
     /* A gateway cannot tell whether it has been given that password; the agents can. */
     const bool may_be_password = p == SECRET_PCP && s->of[SECRET_SUPERUSER].n == 0;
     const unsigned least_bits = may_be_password ? PASSWORD_BITS : PURPOSES[p].least_bits;
     char source[SOURCE_MAX];
 
-    if (text->len == 0 || s->legacy != SECRETS_LEGACY_OFF ||
-        (p == SECRET_PCP && is_superusers(s, text))) {
+    /* Stacks from migasfree-swarm give PCP the superuser's password. */
+    if (text->len == 0 || is_derived || (p == SECRET_PCP && has_value(s, SECRET_SUPERUSER, text))) {
         return HA_OK;
     }
-    if (secret_strength_bits(text->bytes) < least_bits) {
+    if (!is_known && secret_strength_bits(text->bytes) < least_bits) {
         return err_set(err,
                        HA_EINVAL,
                        "%s: too weak, so an attacker could guess it. Use a random text with at "
-                       "least %u bits of entropy, such as the output of `openssl rand -hex 24` (if "
-                       "your cluster already uses this secret, set HA_LEGACY_SECRETS=use)",
+                       "least %u bits of entropy, such as the output of `openssl rand -hex "
+                       "24`" IF_IN_USE,
                        source_of(s, p, g, source),
                        least_bits);
     }
     for (unsigned before = 0; before < p; before++) {
-        if (is_same(text, &s->of[before].generations[SECRET_USED]) ||
-            is_same(text, &s->of[before].generations[SECRET_OTHER])) {
+        if (has_value(s, before, text) && !(is_known && has_value(known, before, text))) {
             return err_set(err,
                            HA_EINVAL,
-                           "%s: the same as %s. Use a separate secret for each purpose (if your "
-                           "cluster already uses this secret, set HA_LEGACY_SECRETS=use)",
+                           "%s: the same as %s. Use a separate secret for each purpose" IF_IN_USE,
                            source_of(s, p, g, source),
                            PURPOSES[before].variable);
         }
     }
     return HA_OK;
+}
+
+static int
+judge_all(const struct secrets *s, const struct secrets *known, struct err *err)
+{
+    for (unsigned p = 0; p < SECRET_COUNT; p++) {
+        for (unsigned g = 0; g < SECRET_GENERATIONS; g++) {
+            if (judge(s, known, p, g, err) != HA_OK) {
+                return HA_EINVAL;
+            }
+        }
+    }
+    return HA_OK;
+}
+
+int
+secrets_judge(const struct secrets *secrets, struct err *err)
+{
+    return judge_all(secrets, NULL, err);
 }
 
 /* `before` saves the time of scrypt where the password has not changed; it may be NULL. */
@@ -266,14 +268,8 @@ derive_cluster(struct secrets *s, const struct secrets *before, unsigned g)
     const struct secret_text *passwords = s->of[SECRET_SUPERUSER].generations;
     struct secret *cluster = &s->of[SECRET_CLUSTER];
 
-    if (g == SECRET_OTHER && s->legacy == SECRETS_LEGACY_ACCEPT && passwords[SECRET_USED].len > 0) {
-        return secret_derive_legacy(&passwords[SECRET_USED], &cluster->generations[g]);
-    }
     if (cluster->is_given || passwords[g].len == 0) {
         return HA_OK;
-    }
-    if (s->legacy == SECRETS_LEGACY_USE) {
-        return secret_derive_legacy(&passwords[g], &cluster->generations[g]);
     }
     if (g == SECRET_USED && before != NULL &&
         is_same(&passwords[g], &before->of[SECRET_SUPERUSER].generations[g])) {
@@ -317,8 +313,7 @@ derive_unmarked(struct secrets *s, unsigned p)
     if (p != SECRET_CLUSTER) {
         return secret_derive_purpose(from, PURPOSES[p].name, out);
     }
-    return s->legacy == SECRETS_LEGACY_USE ? secret_derive_legacy(from, out)
-                                           : secret_derive_cluster(from, out);
+    return secret_derive_cluster(from, out);
 }
 
 static int
@@ -330,7 +325,7 @@ fill(struct secrets *s, const struct secrets *before, struct err *err)
         struct secret_text *other = &secret->generations[SECRET_OTHER];
 
         for (unsigned g = 0; (s->wanted & SECRET_BIT(p)) != 0 && g < SECRET_GENERATIONS; g++) {
-            if (load(secret, p, g, err) != HA_OK || judge(s, p, g, err) != HA_OK) {
+            if (load(secret, p, g, err) != HA_OK) {
                 return HA_EINVAL;
             }
             if (derive(s, before, p, g) != HA_OK ||
@@ -369,8 +364,11 @@ int
 secrets_read_again(struct secrets *secrets, unsigned *changed, struct err *err)
 {
     struct secrets next = *secrets;
-    const int rc = fill(&next, secrets, err);
+    int rc = fill(&next, secrets, err);
 
+    if (rc == HA_OK) {
+        rc = judge_all(&next, secrets, err);
+    }
     *changed = 0;
     for (unsigned p = 0; rc == HA_OK && p < SECRET_COUNT; p++) {
         for (unsigned g = 0; g < SECRET_GENERATIONS; g++) {
@@ -410,13 +408,9 @@ secrets_warn(const struct secrets *secrets, secrets_warn_fn warn, void *data)
     char source[SOURCE_MAX];
     char text[SOURCE_MAX + 256];
     struct stat st;
+    struct err fault;
 
-    if (secrets->legacy != SECRETS_LEGACY_OFF) {
-        warn(data,
-             "HA_LEGACY_SECRETS is set, so weak secrets that an attacker could guess are accepted. "
-             "Rotate the secrets, and then remove the variable. See docs/guide/security.md");
-    }
-    if (is_superusers(secrets, &secrets->of[SECRET_PCP].generations[SECRET_USED])) {
+    if (has_value(secrets, SECRET_SUPERUSER, secrets_used(secrets, SECRET_PCP))) {
         warn(data,
              "PCP_PASSWORD (for managing Pgpool-II) is the same as the superuser's password. The "
              "gateways store it, and its MD5 hash is sent without TLS, so use a separate secret. "
@@ -433,6 +427,9 @@ secrets_warn(const struct secrets *secrets, secrets_warn_fn warn, void *data)
             warn(data, text);
         }
         for (unsigned g = 0; g < SECRET_GENERATIONS; g++) {
+            if (judge(secrets, NULL, p, g, &fault) != HA_OK) {
+                warn(data, fault.text);
+            }
             if (stat(secrets->of[p].paths[g], &st) == 0 && is_exposed(&st)) {
                 (void)snprintf(text,
                                sizeof text,

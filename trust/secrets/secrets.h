@@ -40,7 +40,6 @@ enum secret_generation { SECRET_USED = 0, SECRET_OTHER, SECRET_GENERATIONS };
 struct secret {
     /* 0: this program does not have it; 1; 2: a rotation is under way, and the two differ. */
     unsigned n;
-    /* Text, except for a cluster secret that is derived as at level 1: use its `len`. */
     struct secret_text generations[SECRET_GENERATIONS];
     /* What the used one would be if no file had a byte order mark; empty if it is the same. */
     struct secret_text unmarked;
@@ -48,17 +47,9 @@ struct secret {
     bool is_given;                                   /* not derived */
 };
 
-/* HA_LEGACY_SECRETS: what a cluster needs that was founded before secrets were judged. */
-enum secrets_legacy {
-    SECRETS_LEGACY_OFF = 0,
-    SECRETS_LEGACY_USE,    /* weak ones pass, and the password is not stretched */
-    SECRETS_LEGACY_ACCEPT, /* weak ones pass; that cluster secret is the other generation */
-};
-
 struct secrets {
     struct secret of[SECRET_COUNT];
     unsigned wanted; /* SECRET_BIT()s */
-    enum secrets_legacy legacy;
 };
 
 /* The generation that is used. Its address stays the same when the secrets are read again. */
@@ -77,21 +68,27 @@ const char *secrets_variable(enum secret_purpose purpose);
 const char *secrets_name(enum secret_purpose purpose);
 
 /*
- * Reads and judges the `wanted` ones (SECRET_BIT()s), and others only where a wanted one is derived
- * from them. One that is neither given nor can be derived is no error: its `n` is 0. On failure
+ * Reads the `wanted` ones (SECRET_BIT()s), and others only where a wanted one is derived from
+ * them. One that is neither given nor can be derived is no error: its `n` is 0. On failure
  * `out` is wiped. First the process is guarded (key_guard_process()), unless HA_CORE_DUMPS=on.
  */
 int secrets_read(struct secrets *out, unsigned wanted, secrets_env_fn env, struct err *err)
     HA_MUST_CHECK;
 
 /*
+ * Refuses a secret that is weak, or that serves two purposes. secrets_read() accepts those, because
+ * a cluster that has one must run until it is rotated.
+ */
+int secrets_judge(const struct secrets *secrets, struct err *err) HA_MUST_CHECK;
+
+/*
  * Reads the files again; `changed` gets the SECRET_BIT()s of those that differ now. All or nothing:
- * on failure `secrets` is as before.
+ * on failure `secrets` is as before. New values are judged, and those that it has already are not.
  */
 int secrets_read_again(struct secrets *secrets, unsigned *changed, struct err *err) HA_MUST_CHECK;
 
 /* Calls `warn` for each file that another user can read or write or whose byte order mark matters,
- * and for HA_LEGACY_SECRETS. */
+ * and for each secret that secrets_judge() would refuse. */
 void secrets_warn(const struct secrets *secrets, secrets_warn_fn warn, void *data);
 
 /* The SECRET_BIT()s of those that have two generations. */

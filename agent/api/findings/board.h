@@ -18,8 +18,7 @@ struct api_board {
     json_t *contention; /* agent/api/activity/contention.h; may be NULL */
     /* Of this agent: [{"name", "is_heartbeat", "problem", "test"}]. */
     json_t *receivers;
-    bool has_hooks;      /* or a webhook */
-    bool has_all_events; /* HA_EVENTS=all: those get findings too */
+    bool has_hooks; /* or a webhook */
     struct gateway_roll gateways;
     struct gateway_primary primary;
     /* The whole message of PostgreSQL's last operation, if that has failed. */

@@ -15,7 +15,7 @@ api_receivers_json(const struct picture *p)
         }
     }
     list = json_is_array(list) ? json_copy(list) : json_array();
-    if (board != NULL && board->has_hooks && board->has_all_events) {
+    if (board != NULL && board->has_hooks) {
         (void)json_array_append_new(list, json_pack("{s:s}", "name", "hooks or the webhook"));
     }
     return list;

@@ -202,7 +202,6 @@ static void
 say_told(json_t *o, const struct picture *p)
 {
     json_t *receivers = api_receivers_json(p);
-    const bool has_hooks = p->view->board != NULL && p->view->board->has_hooks;
 
     say(o,
         "told",
@@ -214,12 +213,6 @@ say_told(json_t *o, const struct picture *p)
         const char *name = get_text(json_array_get(receivers, i), "name");
 
         say(o, "told", "%s%s%s", get_text(o, "told"), i == 0 ? "" : ", ", name);
-    }
-    if (has_hooks && json_array_size(receivers) == 0) {
-        say(o,
-            "told",
-            "your hooks or webhook receive events such as a failover, but not warnings. To send "
-            "them warnings too, set HA_EVENTS=all.");
     }
     json_decref(receivers);
 }

@@ -127,9 +127,15 @@ void
 tuning_follow(struct agent *agent, const struct document *doc, struct document_place place)
 {
     struct err err = {0};
+    struct err warnings = {0};
 
-    (void)doc;
     (void)place;
+    if (doc != NULL) {
+        config_live_warn_of_stored(doc, &warnings);
+    }
+    if (warnings.text[0] != 0) {
+        log_write(LOG_LEVEL_WARN, "agent_settings", "stored setting %s", warnings.text);
+    }
     report(agent->tuning.problem, take(agent, &err), &err);
 }
 

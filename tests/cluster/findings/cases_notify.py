@@ -102,7 +102,7 @@ def a_url_with_an_unused_part_works_and_fails_only_the_test_message(run):
 def a_lost_primary_and_its_return_give_few_messages_and_an_update_none(run):
     """The primary is the member that sends, too."""
     lab, mock = cluster(run, bouncers=1, urls=[JSON_URL, f"heartbeat+{MOCK}/beat/x"],
-                        env={"HA_WEBHOOK_URL": f"{MOCK}/old/x"})
+                        env={"HA_WEBHOOK_URL": f"{MOCK}/events/x"})
     wait_healthy(lab)
     lost = lab.nodes[0]
     labs.wait_for("a heartbeat", lambda: mock.at("beat"))
@@ -126,16 +126,15 @@ def a_lost_primary_and_its_return_give_few_messages_and_an_update_none(run):
     time.sleep(45)
     run.note("\n".join(m["title"] + "\n" + m["text"] for m in messages(mock)))
     check(len(messages(mock)) == n_incident == 2, f"{[m['title'] for m in messages(mock)]}")
-    kinds = {json.loads(r["body"])["event"] for r in mock.at("old")}
-    check("failover" in kinds and not any("finding" in kind for kind in kinds), f"{kinds}")
+    kinds = {json.loads(r["body"])["event"] for r in mock.at("events")}
+    check({"failover", "finding_began"} <= kinds, f"{kinds}")
     check("finding_began" in lab.hactl("events", "--json").stdout, "no event is recorded")
 
 
 @only_full
 def a_members_own_finding_is_shared_outlasts_it_and_can_be_muted(run):
     """n1, which would send, cannot reach the receiver."""
-    lab, mock = cluster(run, urls=[JSON_URL],
-                        env={"HA_WEBHOOK_URL": f"{MOCK}/all/x", "HA_EVENTS": "all"})
+    lab, mock = cluster(run, urls=[JSON_URL], env={"HA_WEBHOOK_URL": f"{MOCK}/all/x"})
     n1, n2, n3 = lab.nodes
     n1.exec("iptables", "-I", "OUTPUT", "-p", "tcp", "--dport", "8099", "-j", "REJECT")
     lab.hactl("mute", "restart_pending", "1h", check=True)
@@ -155,7 +154,7 @@ def a_members_own_finding_is_shared_outlasts_it_and_can_be_muted(run):
     kept = [f for f in findings(n2, "setting_unsafe") if f["subject"] == "n3"]
     check(kept and kept[0]["last_known"], f"what n3 knew is gone: {findings(n2)}")
     n1.exec("iptables", "-F", "OUTPUT")
-    labs.wait_for("the webhook that has asked to hear of a finding", lambda: any(
+    labs.wait_for("the webhook to hear of a finding", lambda: any(
         json.loads(r["body"]).get("code") == "setting_unsafe" for r in mock.at("all")), 120, 1)
 
 

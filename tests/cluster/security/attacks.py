@@ -9,7 +9,7 @@ import harness
 
 PROOF_MAX = 160
 WITHOUT_ATTACK = (  # and on_supply, of builds
-    "a_cluster_secret_of_level_1_is_replaced_by_restarts",
+    "a_weak_password_and_a_removed_variable_stop_no_existing_cluster",
     "a_half_done_rotation_survives_a_copy_and_a_failover",
     "a_member_without_its_key_says_so",
     "a_repair_of_the_gateways_roles_that_fails_is_in_the_status",

@@ -8,6 +8,7 @@ import shutil
 from clusters import labs, no_two_primaries_and_none_lost, wait_settled
 import gateways
 from harness import check, only_full, scenario
+from on_secrets import haagent
 import pooler_login
 import signing
 
@@ -243,21 +244,42 @@ def a_half_done_rotation_survives_a_copy_and_a_failover(run):
     no_two_primaries_and_none_lost(writers, lab, may_lose=True)
 
 
-@only_full
-def a_cluster_secret_of_level_1_is_replaced_by_restarts(run):
-    """The table of docs/guide/security.md. All other secrets are derived, and change with it."""
+@scenario
+def a_weak_password_and_a_removed_variable_stop_no_existing_cluster(run):
+    """All other secrets are derived from the password, and change while all agents are stopped."""
     derived = {f"{variable}_FILE": "" for name, (variable, _) in labs.SECRETS.items()
                if name != "superuser"}
-    lab = run.cluster(lease_ms=4000, is_new=False,
-                      env={**derived, **CALM["env"], "HA_LEGACY_SECRETS": "use"})
-    writers = run.writers(lab, threads=2)
-    new = lab.secret_path("cluster")
-    for env in ({"HA_CLUSTER_SECRET_OTHER_FILE": new},
-                {"HA_CLUSTER_SECRET_FILE": new, "HA_LEGACY_SECRETS": "accept"},
-                {"HA_CLUSTER_SECRET_FILE": new, "HA_LEGACY_SECRETS": ""}):
-        for node in lab.nodes:
-            node.stop_agent()
-            node.env = dict(env)
-            node.start()
-            wait_settled(lab)
-    no_two_primaries_and_none_lost(writers, lab)
+    lab = run.cluster(nodes=2, is_new=False, env=derived)
+    lab.nodes[0].sql("CREATE TABLE kept AS SELECT 7 AS n")
+    for node in reversed(lab.nodes):
+        node.stop_agent()
+    lab.write_secret("superuser", "letmein")
+    for node in lab.nodes:
+        node.env["HA_LEGACY_SECRETS"] = "use"
+        node.start()
+    lab.wait_healthy()
+    for node in lab.nodes:
+        check(node.sql("TABLE kept") == "7", "the row is lost")
+        for warning in "HA_LEGACY_SECRETS: this variable was removed", ": too weak":
+            check(warning in node.log_text(), f"{node.name} has not logged {warning!r}")
+    node = lab.nodes[0]
+    for value, refusal in ("use", "HA_LEGACY_SECRETS: this variable"), ("", ": too weak"):
+        status, said = haagent(node, "--check", HA_LEGACY_SECRETS=value)
+        check(status == 1 and refusal in said, said)
+    check(haagent(node, "--secret", "pooler")[0] == 0, "a gateway cannot get its secret")
+    check(haagent(node, "--secret", "superuser")[0] == 1, "a rotation would accept a weak value")
+
+    def hactl(*words):
+        return lab.client(lab.hactl_path, "--url", f"https://{node.ip}:8008", *words, check=False,
+                          env={**os.environ, **lab.secrets_env("superuser")})
+    done = hactl("settings", "set", "HA_EVENTS=basic")
+    check(done.returncode != 0 and "this variable was removed" in done.stderr, done.stderr)
+    done = hactl("settings", "set", "HA_KEEP_OLD=1")
+    check(done.returncode == 0, done.stderr)
+
+    strong = labs.PASSWORD
+    for used, other in ("letmein", strong), (strong, "letmein"), (strong, None):
+        lab.write_secret("superuser", used)
+        lab.write_secret("superuser", other, other=True)
+        check(all(node.read_secrets() for node in lab.nodes), "a step of the rotation is refused")
+    wait_settled(lab)

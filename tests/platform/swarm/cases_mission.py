@@ -542,8 +542,8 @@ def what_is_wrong_is_told_before_and_after_it_is_deployed(stack, note, is_full):
             ({"POSTGRES_PRIMARY_NODE": "n9"}, "POSTGRES_PRIMARY_NODE=n9: this is not a node"),
             ({"SUPERADMIN_PASS_SECRET": "nowhere"},
              "SUPERADMIN_PASS_SECRET=nowhere: this Docker secret does not exist"),
-            ({"HA_LEASE_MS": "5", "PGPOOL_MAX_POOL": "many"}, "HA_LEASE_MS=5",
-             "PGPOOL_MAX_POOL=many"),
+            ({"HA_LEASE_MS": "5", "PGPOOL_QUEUE_MS": "many"}, "HA_LEASE_MS=5",
+             "PGPOOL_QUEUE_MS=many"),
             ({"TZ": "Europe/Madird", "HAWSER_PGPOOL_IMAGE": "nowhere"}, "TZ=Europe/Madird: unknown",
              "HAWSER_PGPOOL_IMAGE=nowhere: this image was not found"),
             ({"PGPOOL_CONF": "child_live_time=5"}, "PGPOOL_CONF: child_live_time: unrecognized")):

@@ -22,7 +22,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/config/config.h"
+#include "agent/config/config_live.h"
 #include "tests/sim/owner_settings.h"
 
 #define VARIABLES_MAX 16
@@ -822,6 +822,29 @@ variables_of_other_programs_and_empty_ones_are_left_alone(void **state)
               "APP_PASSWORD_FILE=/x");
 }
 
+static void
+a_removed_variable_warns_at_a_start_and_fails_a_check(void **state)
+{
+    static const char *const ASKING[] = {
+        "HA_LEGACY_SECRETS=use", "HA_EVENTS=basic", "PGPOOL_MAX_POOL=2", "GATEWAY_USERS=" SECRET};
+
+    (void)state;
+    MUST_READ(
+        GOOD, "HA_LEGACY_SECRETS=off", "HA_EVENTS=All", "PGPOOL_MAX_POOL=4", "GATEWAY_USERS=");
+    const unsigned n_usual = config.n_warnings;
+
+    assert_int_equal(config_live_refuse_removed(&config, &err), HA_OK);
+    for (size_t i = 0; i < HA_COUNT_OF(ASKING); i++) {
+        MUST_READ(GOOD, ASKING[i]);
+        assert_int_equal(config.n_warnings, n_usual + 1);
+        assert_int_equal(config_live_refuse_removed(&config, &err), HA_EINVAL);
+        assert_string_equal(err.text, config.warnings[n_usual]);
+        assert_memory_equal(err.text, ASKING[i], strcspn(ASKING[i], "="));
+        assert_non_null(strstr(err.text, "emove the variable"));
+        assert_null(strstr(err.text, SECRET));
+    }
+}
+
 static int
 make_dir(void **state)
 {
@@ -879,6 +902,7 @@ main(void)
         cmocka_unit_test(every_row_has_what_its_options_need),
         cmocka_unit_test(the_ranges_are_those_that_the_core_counts_on),
         cmocka_unit_test(a_variable_that_is_set_twice_is_refused),
+        cmocka_unit_test(a_removed_variable_warns_at_a_start_and_fails_a_check),
         cmocka_unit_test(variables_of_other_programs_and_empty_ones_are_left_alone),
     };
 

@@ -17,8 +17,6 @@
 
 #define ONE "7c1e95b04fd8a3629e0b5d17c4f8a26d"
 #define TWO "e83a60d5f19c47b2085e3da96c1f74b0"
-/* The replication password that level 1 derives from POSTGRES_PASSWORD=x. */
-#define OF_LEVEL_1 "cd0381319081393ed7a9243f2edf08a0748682a4eef55dd6726332e070d62a7b"
 
 static struct secrets secrets;
 static struct err err;
@@ -62,6 +60,13 @@ read_with(const char *name, const char *value, unsigned wanted)
 {
     assert_int_equal(setenv(name, value, 1), 0);
     return secrets_read(&secrets, wanted, getenv, &err);
+}
+
+static int
+judge_with(const char *name, const char *value, unsigned wanted)
+{
+    assert_int_equal(read_with(name, value, wanted), HA_OK);
+    return secrets_judge(&secrets, &err);
 }
 
 static unsigned
@@ -157,18 +162,55 @@ a_tool_reads_no_more_than_it_needs(void **state)
 }
 
 static void
-the_secrets_of_level_1_are_used_or_accepted_on_demand(void **state)
+count_faults(void *data, const char *text)
 {
-    const struct secret_text *replication = secrets.of[SECRET_REPLICATION].generations;
+    *(unsigned *)data += strstr(text, "too weak") != NULL || strstr(text, ": the same as") != NULL;
+}
+
+static unsigned
+n_warned_faults(void)
+{
+    unsigned n = 0;
+
+    secrets_warn(&secrets, count_faults, &n);
+    return n;
+}
+
+static void
+a_weak_or_shared_secret_that_is_in_use_can_be_rotated(void **state)
+{
+    static const char *const IN_USE[] = {"weak", TWO};
 
     (void)state;
-    assert_int_equal(read_with("POSTGRES_PASSWORD", "x", SECRETS_ALL), HA_EINVAL);
-    assert_int_equal(read_with("HA_LEGACY_SECRETS", "on", SECRETS_ALL), HA_EINVAL);
-    assert_int_equal(read_with("HA_LEGACY_SECRETS", "use", SECRETS_ALL), HA_OK);
-    assert_string_equal(replication[SECRET_USED].bytes, OF_LEVEL_1);
-    assert_int_equal(setenv("HA_CLUSTER_SECRET", ONE, 1), 0);
-    assert_int_equal(read_with("HA_LEGACY_SECRETS", "accept", SECRETS_ALL), HA_OK);
-    assert_string_equal(replication[SECRET_OTHER].bytes, OF_LEVEL_1);
+    assert_int_equal(setenv("HA_CLUSTER_SECRET", TWO, 1), 0);
+    for (size_t i = 0; i < HA_COUNT_OF(IN_USE); i++) {
+        put("key", IN_USE[i]);
+        assert_int_equal(judge_with("HA_POOLER_SECRET_FILE", "key", SECRETS_ALL), HA_EINVAL);
+        assert_int_equal(n_warned_faults(), 1);
+        put("key.other", "feeble");
+        assert_int_equal(read_again(HA_EINVAL), 0);
+        put("key.other", ONE);
+        assert_int_equal(read_again(HA_OK), SECRET_BIT(SECRET_POOLER));
+        put("key", ONE);
+        put("key.other", IN_USE[i]);
+        assert_int_equal(read_again(HA_OK), SECRET_BIT(SECRET_POOLER));
+        assert_int_equal(unlink("key.other"), 0);
+        assert_int_equal(read_again(HA_OK), SECRET_BIT(SECRET_POOLER));
+        assert_int_equal(n_warned_faults(), 0);
+        put("key", IN_USE[i]);
+        assert_int_equal(read_again(HA_EINVAL), 0);
+    }
+}
+
+static void
+a_new_value_cannot_be_that_of_a_later_purpose(void **state)
+{
+    (void)state;
+    put("key", ONE);
+    assert_int_equal(setenv("HA_POOLER_SECRET", TWO, 1), 0);
+    assert_int_equal(judge_with("HA_CLUSTER_SECRET_FILE", "key", SECRETS_ALL), HA_OK);
+    put("key.other", TWO);
+    assert_int_equal(read_again(HA_EINVAL), 0);
 }
 
 static void
@@ -186,15 +228,15 @@ pcp_may_have_the_superusers_password_and_no_other(void **state)
     (void)state;
     assert_int_equal(setenv("HA_CLUSTER_SECRET", ONE, 1), 0);
     assert_int_equal(setenv("POSTGRES_PASSWORD", PASSWORD, 1), 0);
-    assert_int_equal(read_with("PCP_PASSWORD", ONE, SECRETS_ALL), HA_EINVAL);
-    assert_int_equal(read_with("PCP_PASSWORD", "hmpbfgwjxvkzq", SECRETS_ALL), HA_EINVAL);
-    assert_int_equal(read_with("PCP_PASSWORD", TWO, SECRETS_ALL), HA_OK);
+    assert_int_equal(judge_with("PCP_PASSWORD", ONE, SECRETS_ALL), HA_EINVAL);
+    assert_int_equal(judge_with("PCP_PASSWORD", "hmpbfgwjxvkzq", SECRETS_ALL), HA_EINVAL);
+    assert_int_equal(judge_with("PCP_PASSWORD", TWO, SECRETS_ALL), HA_OK);
     secrets_warn(&secrets, count_note, &n_notes);
     assert_int_equal(n_notes, 0);
-    assert_int_equal(read_with("PCP_PASSWORD", PASSWORD, SECRETS_ALL), HA_OK);
+    assert_int_equal(judge_with("PCP_PASSWORD", PASSWORD, SECRETS_ALL), HA_OK);
     secrets_warn(&secrets, count_note, &n_notes);
     assert_int_equal(n_notes, 1);
-    assert_int_equal(read_with("PCP_PASSWORD", PASSWORD, SECRET_BIT(SECRET_PCP)), HA_OK);
+    assert_int_equal(judge_with("PCP_PASSWORD", PASSWORD, SECRET_BIT(SECRET_PCP)), HA_OK);
 }
 
 static void
@@ -242,7 +284,8 @@ main(void)
         cmocka_unit_test_teardown(one_bad_file_changes_nothing, clear),
         cmocka_unit_test_teardown(another_user_cannot_add_a_generation, clear),
         cmocka_unit_test_teardown(a_tool_reads_no_more_than_it_needs, clear),
-        cmocka_unit_test_teardown(the_secrets_of_level_1_are_used_or_accepted_on_demand, clear),
+        cmocka_unit_test_teardown(a_weak_or_shared_secret_that_is_in_use_can_be_rotated, clear),
+        cmocka_unit_test_teardown(a_new_value_cannot_be_that_of_a_later_purpose, clear),
         cmocka_unit_test_teardown(pcp_may_have_the_superusers_password_and_no_other, clear),
         cmocka_unit_test(length_alone_is_no_strength),
         cmocka_unit_test(random_digits_always_pass),

@@ -52,6 +52,19 @@ about_unknown(const char *name)
                         like != NULL ? format("Did you mean %s? ", like) : "");
 }
 
+/* False if the variable is not a removed one. A recovery file may have one, and must restore. */
+static bool
+tell_if_removed(const char *place, const char *name, const char *value)
+{
+    const struct config_variable *v = row_of(name);
+    struct err advice = {0};
+
+    if (variable_note_removed(v, value, &advice)) {
+        TELL("%s %s: %s", request.command == CMD_RESTORE ? "warn" : "fault", place, advice.text);
+    }
+    return v != NULL && v->is_removed;
+}
+
 /* Whether the variable may be set for another program. */
 static bool
 is_extra(const char *name, const char *lists)
@@ -148,7 +161,8 @@ read_env(const char *path, struct envfile f, json_t *lines, json_t *extras)
             TELL("extra %s=%s", name, json_string_value(value));
             put_text(extras, name, json_string_value(value));
             keep_variable(name, json_string_value(value));
-        } else {
+        } else if (!tell_if_removed(
+                       format("%s line %u", path, line), name, json_string_value(value))) {
             FAULT(path, line, "%s", about_unknown(name));
         }
     }
@@ -185,7 +199,8 @@ read_files(char *env, size_t env_size, char *env_py, size_t env_py_size)
         const char *name = format("%.*s", (int)strcspn(entry, "="), entry);
 
         if (!names_contain(settable, name)) {
-            if (matches(name, "^(HA|PGPOOL|PGBOUNCER)_") && strcmp(name, "HA_URL") != 0) {
+            if (!tell_if_removed("in the environment", name, env_get(name)) &&
+                matches(name, "^(HA|PGPOOL|PGBOUNCER)_") && strcmp(name, "HA_URL") != 0) {
                 TELL("note in the environment, %s", about_unknown(name));
             }
         } else if (*env_get(name) != '\0' && json_object_get(lines, name) == NULL) {

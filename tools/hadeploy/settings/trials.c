@@ -126,8 +126,8 @@ trials_of_variables(const struct deployment *d)
 }
 
 /* The task plays the member with that address. */
-static void
-try_in_task(const char *subject, const char *address, const char *image, json_t *options)
+static struct outcome
+ask_task(const char *subject, const char *address, const char *image, json_t *options)
 {
     const char *key = sum_of(subject, "", 0);
     json_t *words =
@@ -138,8 +138,12 @@ try_in_task(const char *subject, const char *address, const char *image, json_t 
     }
     (void)json_array_extend(words, options);
     ADD(words, image, "/usr/sbin/haagent", "--check");
-    const struct outcome answer = ask(format("trial.%s", key), words);
+    return ask(format("trial.%s", key), words);
+}
 
+static void
+tell_outcome(const char *subject, struct outcome answer)
+{
     if (answer.status == NOT_RUN) {
         probes_record_failure();
         TELL("say note: %s: not checked, because the test task did not run. A mistake in these "
@@ -150,28 +154,61 @@ try_in_task(const char *subject, const char *address, const char *image, json_t 
     }
 }
 
-static void
-try_here(const struct deployment *d, const char *subject, json_t *options)
+static struct outcome
+ask_here(const struct deployment *d, const char *subject, json_t *options)
 {
     ADD(options, "--constraint", format("node.id==%s", picture_text(d->engine, "node")));
-    try_in_task(subject, env_get("PRIMARY_IP"), d->images[0].here, options);
+    return ask_task(subject, env_get("PRIMARY_IP"), d->images[0].here, options);
+}
+
+/* Tries the secrets that the databases have now, or else those of this deployment. */
+static struct outcome
+ask_of_secrets(const struct deployment *d, bool is_of_running)
+{
+    json_t *options = json_array();
+
+    for (const struct docker_secret *s = d->secret; s < d->secret + SECRETS; s++) {
+        const char *name = is_of_running ? s->used : env_get(s->variable);
+
+        if (*name != '\0') {
+            ADD(options, "--secret", format("source=%s,target=%s,mode=0400", name, s->file));
+            ADD(options, "--env", format("%s_FILE=/run/secrets/%s", s->of_agent, s->file));
+        }
+    }
+    return ask_here(d, is_of_running ? "the running secrets" : "the secrets", options);
+}
+
+/* A cluster with a weak secret must be deployed or restored before that secret can be rotated. */
+static bool
+had_faulty_secrets(const struct deployment *d)
+{
+    if (service_of(d, "database") == NULL) {
+        return d->restores || (*record_of(d, "cluster") != '\0' && !request.new_cluster);
+    }
+    const struct outcome answer = ask_of_secrets(d, true);
+
+    await_answers();
+    return answer.status > 0 && answer.status != NOT_RUN;
 }
 
 static void
 try_secrets(const struct deployment *d)
 {
-    json_t *options = WORDS("--env", format("HA_LEGACY_SECRETS=%s", env_get("HA_LEGACY_SECRETS")));
+    const bool is_check = request.command == CMD_CHECK;
     bool has_new_one = false;
 
     for (const struct docker_secret *s = d->secret; s < d->secret + SECRETS; s++) {
         has_new_one |= !env_equals(s->variable, s->used);
-        ADD(options,
-            "--secret",
-            format("source=%s,target=%s,mode=0400", env_get(s->variable), s->file));
-        ADD(options, "--env", format("%s_FILE=/run/secrets/%s", s->of_agent, s->file));
     }
-    if (has_new_one) {
-        try_here(d, "the secrets", options);
+    if (!has_new_one && !is_check) {
+        return;
+    }
+    const struct outcome answer = ask_of_secrets(d, false);
+
+    if (answer.status > 0 && answer.status != NOT_RUN && !is_check && had_faulty_secrets(d)) {
+        TELL("warn the secrets: %s%s", answer.text, answer.complaint);
+    } else {
+        tell_outcome("the secrets", answer);
     }
 }
 
@@ -193,10 +230,9 @@ try_certificates(const struct deployment *d, const json_t *node)
     for (const char *const *pair = list_items(split(files)); *pair != NULL; pair += 2) {
         ADD(options, "--env", format("HA_TLS_%s_FILE=" TLS_DIR "/%s", pair[0], pair[1]));
     }
-    try_in_task(format("HA_TLS_DIR=%s on %s", env_get("HA_TLS_DIR"), node_name_of(node)),
-                node_address(node),
-                d->images[0].reference,
-                options);
+    const char *subject = format("HA_TLS_DIR=%s on %s", env_get("HA_TLS_DIR"), node_name_of(node));
+
+    tell_outcome(subject, ask_task(subject, node_address(node), d->images[0].reference, options));
 }
 
 /* A deployment tries only what is new or restarts, because it must not wait for a lost node. */
@@ -207,14 +243,16 @@ trials_in_tasks(const struct deployment *d)
 
     try_secrets(d);
     if (env_is_set("NOTIFY_SECRET") && tries_all) {
-        try_here(d,
-                 format("NOTIFY_SECRET=%s", env_get("NOTIFY_SECRET")),
-                 WORDS("--env",
-                       NO_PASSWORD,
-                       "--env",
-                       "HA_NOTIFY_FILE=/run/secrets/notify",
-                       "--secret",
-                       format("source=%s,target=notify,mode=0400", env_get("NOTIFY_SECRET"))));
+        const char *subject = format("NOTIFY_SECRET=%s", env_get("NOTIFY_SECRET"));
+        json_t *options =
+            WORDS("--env",
+                  NO_PASSWORD,
+                  "--env",
+                  "HA_NOTIFY_FILE=/run/secrets/notify",
+                  "--secret",
+                  format("source=%s,target=notify,mode=0400", env_get("NOTIFY_SECRET")));
+
+        tell_outcome(subject, ask_here(d, subject, options));
     }
     EACH(node, env_is_set("HA_TLS_DIR") && tries_all ? d->swarm.nodes : NULL) {
         try_certificates(d, node);
