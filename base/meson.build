@@ -15,7 +15,6 @@ base_lib = static_library('base',
   'quote.c',
   'reason.c',
   'require.c',
-  'sftp.c',
   'text.c',
   'units.c',
   include_directories: root_inc)
@@ -39,6 +38,10 @@ system_lib = static_library('system',
   'system/timestamp.c',
   dependencies: base_dep)
 system_dep = declare_dependency(link_with: system_lib, dependencies: base_dep)
+
+# The only part that needs libcurl.
+url_lib = static_library('url', 'system/sftp.c', 'system/url.c', dependencies: [base_dep, libcurl])
+url_dep = declare_dependency(link_with: url_lib, dependencies: [base_dep, libcurl])
 
 # The only part that needs libuv, and so is not for the tools.
 offload_lib = static_library('offload', 'system/offload.c', dependencies: [base_dep, uv, threads])

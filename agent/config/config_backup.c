@@ -8,7 +8,7 @@
 
 #include "agent/config/config_internal.h"
 #include "base/names.h"
-#include "base/sftp.h"
+#include "base/system/sftp.h"
 #include "base/system/timestamp.h"
 #include "base/text.h"
 

@@ -13,6 +13,6 @@ events_lib = static_library('events',
   'outage.c',
   'webhook.c',
   include_directories: root_inc,
-  dependencies: [core_dep, audit_dep, pg_dep, jansson, openssl])
+  dependencies: [core_dep, audit_dep, pg_dep, url_dep, jansson, openssl])
 events_dep = declare_dependency(link_with: events_lib, include_directories: root_inc,
-  dependencies: [core_dep, audit_dep, pg_dep, jansson, openssl])
+  dependencies: [core_dep, audit_dep, pg_dep, url_dep, jansson, openssl])

@@ -9,24 +9,21 @@
 
 #include "base/memory.h"
 #include "base/require.h"
+#include "base/system/url.h"
 
 #define KEY_PREFIX "whsec_"
 #define KEY_MIN 16
 #define MAC_BYTES 32
 
 static bool
-is_url(const char *url)
+is_url(const char *text)
 {
-    const size_t scheme = strncmp(url, "https://", 8) == 0  ? 8
-                          : strncmp(url, "http://", 7) == 0 ? 7
-                                                            : 0;
+    struct url url;
+    const bool is_web = url_parse(text, &url) &&
+                        (strcmp(url.scheme, "https") == 0 || strcmp(url.scheme, "http") == 0);
 
-    for (const char *at = url; *at != 0; at++) {
-        if (*at <= ' ' || *at > '~') {
-            return false;
-        }
-    }
-    return scheme != 0 && strcspn(url + scheme, "/?#") > 0;
+    explicit_bzero(&url, sizeof url);
+    return is_web;
 }
 
 static bool
@@ -82,7 +79,8 @@ webhook_init(struct webhook *out, const char *url, const char *secret, struct er
         return err_set(err,
                        HA_EINVAL,
                        "HA_WEBHOOK_URL is not a valid URL; use https://HOST/PATH or "
-                       "http://HOST/PATH, in ASCII and without spaces");
+                       "http://HOST/PATH, in ASCII and without spaces. In a user name or password, "
+                       "write @ / ? # as %%40 %%2F %%3F %%23");
     }
     const int rc = webhook_init_signer(out, secret, err);
 

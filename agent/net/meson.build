@@ -36,6 +36,6 @@ net_lib = static_library('net',
   # Strangers' bytes come here: a forgotten initialiser must not show them the stack.
   c_args: cc.get_supported_arguments('-ftrivial-auto-var-init=zero'),
   include_directories: root_inc,
-  dependencies: [base_dep, uv, net_auth_dep, trust_dep, llhttp_dep])
+  dependencies: [base_dep, url_dep, uv, net_auth_dep, trust_dep, llhttp_dep])
 net_dep = declare_dependency(link_with: net_lib, include_directories: root_inc,
-  dependencies: [base_dep, uv, net_auth_dep, trust_dep])
+  dependencies: [base_dep, url_dep, uv, net_auth_dep, trust_dep])

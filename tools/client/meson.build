@@ -1,5 +1,5 @@
 # How hactl and hapool speak to agents.
-client_deps = [net_auth_dep, trust_dep, jansson, dependency('libcurl', version: '>=7.87')]
+client_deps = [net_auth_dep, trust_dep, jansson, libcurl]
 client_lib = static_library('client',
   'call.c',
   'call_tls.c',

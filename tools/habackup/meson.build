@@ -24,4 +24,5 @@ habackup = executable('habackup',
   '../../agent/postgres/datadir/pg_control.c',
   '../../agent/postgres/sql/pg_pins.c',
   include_directories: root_inc, install: true, install_dir: get_option('libdir') / 'hawser',
-  dependencies: [habackup_catalog_dep, net_auth_dep, system_dep, openssl, dependency('threads')])
+  dependencies: [habackup_catalog_dep, net_auth_dep, system_dep, url_dep, openssl,
+    dependency('threads')])

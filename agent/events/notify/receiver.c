@@ -7,10 +7,10 @@
 #include <strings.h>
 
 #include "base/require.h"
+#include "base/system/url.h"
 #include "base/text.h"
 
 #define MAIL_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._+-=@"
-#define HOST_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-[]:"
 #define ESCAPES "in a password, write / ? # % as %2F %3F %23 %25"
 
 static const struct {
@@ -30,28 +30,6 @@ static const struct {
     [FORMAT_HEARTBEAT] = {"heartbeat", "heartbeat", {"hc-ping.com"}},
 };
 
-/* The host of a URL, without a login and a port. False if there is none. */
-static bool
-read_host(const char *url, char out[RECEIVER_FIELD_MAX])
-{
-    const char *at = strstr(url, "://") + 3;
-    const char *end = at + strcspn(at, "/?#");
-    const char *login = memrchr(at, '@', (size_t)(end - at));
-
-    at = login != NULL ? login + 1 : at;
-    (void)snprintf(out, RECEIVER_FIELD_MAX, "%.*s", (int)(end - at), at);
-    char *port = strchr(out[0] == '[' ? out + strcspn(out, "]") : out, ':');
-
-    if (out[strspn(out, HOST_BYTES)] != 0 ||
-        (port != NULL && port[1 + strspn(port + 1, "0123456789")] != 0)) {
-        return false;
-    }
-    if (port != NULL) {
-        *port = 0;
-    }
-    return out[0] != 0;
-}
-
 static enum receiver_format
 format_of_host(const char *host)
 {
@@ -70,53 +48,6 @@ format_of_host(const char *host)
     return FORMAT_JSON;
 }
 
-/* What follows the host and its port. */
-static const char *
-path_of(const char *url)
-{
-    const char *at = strstr(url, "://") + 3;
-
-    return at + strcspn(at, "/?#");
-}
-
-static bool
-is_escape(const char *at)
-{
-    return *at == '%' && isxdigit((unsigned char)at[1]) && isxdigit((unsigned char)at[2]);
-}
-
-char
-receiver_decode(const char **at)
-{
-    unsigned byte = (unsigned char)**at;
-
-    *at += is_escape(*at) && sscanf(*at + 1, "%2x", &byte) == 1 ? 3 : 1;
-    return (char)(byte == 0 || byte > '~' ? '\x7f' : byte);
-}
-
-/* The value of a query's parameter, with its percent signs decoded; "" if there is none. */
-static void
-read_parameter(const char *url, const char *name, char out[RECEIVER_FIELD_MAX])
-{
-    const size_t len = strlen(name);
-    const char *at = strchr(url, '?');
-    size_t n = 0;
-
-    while (at != NULL && !(strncmp(at + 1, name, len) == 0 && at[1 + len] == '=')) {
-        at = strchr(at + 1, '&');
-    }
-    for (at = at == NULL ? "" : at + len + 2; *at != 0 && *at != '&';) {
-        const char byte = receiver_decode(&at);
-
-        if (n + 1 == RECEIVER_FIELD_MAX) { /* a part of an address would be another one */
-            n = 0;
-            break;
-        }
-        out[n++] = byte;
-    }
-    out[n] = 0;
-}
-
 static bool
 are_mail_addresses(const char *list)
 {
@@ -133,85 +64,97 @@ are_mail_addresses(const char *list)
     return true;
 }
 
-/* Copies the URL up to `end`. curl would end a login at its first @, and a mail's password at a
- * semicolon, so all punctuation of the login is escaped, except for curl's own ;AUTH=. */
-static const char *
-copy_url(const char *url, const char *end, struct receiver *r)
+static bool
+is_mail(const char *line)
 {
-    const char *login = strstr(url, "://") + 3;
-    const char *sign = memrchr(login, '@', strcspn(login, "/?#"));
-    bool is_option = false;
+    return text_begins(line, "smtp://") || text_begins(line, "smtps://");
+}
+
+/* People write an email address as a user name, and paste a password as it is. libcurl would end a
+ * login at its first @, and a mail's password at a semicolon, so these two are encoded before it
+ * sees the URL, except in its own ;AUTH=. False if the result is too long. */
+static bool
+encode_login(const char *line, char out[RECEIVER_URL_MAX])
+{
+    const char *slashes = strstr(line, "://");
+    const char *login = slashes != NULL ? slashes + 3 : "";
+    const char *end = memrchr(login, '@', strcspn(login, "/?#"));
     size_t len = 0;
 
-    for (const char *c = url; c < end; c++) {
-        if (*c == ';' || *c == ':') {
-            is_option = r->format == FORMAT_MAIL && strncasecmp(c, ";AUTH=", strlen(";AUTH=")) == 0;
-        }
-        const bool is_kept = sign == NULL || c < login || c >= sign || is_option ||
-                             isalnum((unsigned char)*c) || strchr("-._~:", *c) != NULL ||
-                             is_escape(c);
+    for (const char *c = line; *c != 0; c++) {
+        const char *code = *c == '@' ? "%40" : *c == ';' ? "%3B" : NULL;
+        const bool is_kept = code == NULL || end == NULL || c >= end ||
+                             (is_mail(line) && strncasecmp(c, ";AUTH=", strlen(";AUTH=")) == 0);
+        const size_t n = is_kept ? 1 : strlen(code);
 
-        if (len + (is_kept ? 2 : 4) > sizeof r->url) {
-            return "it is too long";
+        if (len + n >= RECEIVER_URL_MAX) {
+            return false;
         }
-        len += (size_t)snprintf(r->url + len, sizeof r->url - len, is_kept ? "%c" : "%%%02X", *c);
+        memcpy(out + len, is_kept ? c : code, n);
+        len += n;
     }
+    out[len] = 0;
+    return true;
+}
+
+static const char *
+read_mail(const struct url *url, struct receiver *r)
+{
+    char *login = r->url + strlen(url->scheme) + strlen("://");
+
+    r->format = FORMAT_MAIL;
+    if (!url_query_get(url->query, "to", false, r->to, sizeof r->to) ||
+        !url_query_get(url->query, "from", false, r->from, sizeof r->from) ||
+        !are_mail_addresses(r->to) || !are_mail_addresses(r->from) || strchr(r->from, ',')) {
+        return "an email URL needs ?from=ADDRESS&to=ADDRESS; separate several recipients with "
+               "commas";
+    }
+    login[strcspn(login, "/?")] = 0; /* curl would send a path as this machine's name */
     return NULL;
 }
 
 static const char *
-read_mail(const char *line, struct receiver *r)
+read_telegram(const struct url *url, struct receiver *r)
 {
-    r->format = FORMAT_MAIL;
-    read_parameter(line, "to", r->to);
-    read_parameter(line, "from", r->from);
-    if (!are_mail_addresses(r->to) || !are_mail_addresses(r->from) || strchr(r->from, ',')) {
-        return "an email URL needs ?from=ADDRESS&to=ADDRESS; separate several recipients with "
-               "commas";
-    }
-    return copy_url(line, path_of(line), r);
-}
-
-static const char *
-read_web(const char *line, const char *host, struct receiver *r)
-{
-    const char *plus = memchr(line, '+', strcspn(line, ":"));
-    const char *url = plus == NULL ? line : plus + 1;
-
-    r->format = plus == NULL ? format_of_host(host) : FORMAT_COUNT;
-    for (enum receiver_format i = 0; plus != NULL && i < FORMAT_COUNT; i++) {
-        const char *prefix = FORMATS[i].prefix;
-
-        if (prefix != NULL && text_begins(line, prefix) && line + strlen(prefix) == plus) {
-            r->format = i;
-        }
-    }
-    if (r->format == FORMAT_COUNT ||
-        !(text_begins(url, "https://") || text_begins(url, "http://"))) {
-        return "unknown kind of URL. Begin it with https://, smtp:// or smtps://. Before https://, "
-               "you can put one of slack+, discord+, teams+, telegram+, ntfy+, json+, heartbeat+";
-    }
-    const char *fault = copy_url(url, url + strlen(url), r);
-    const char *path = path_of(url);
-
-    if (fault != NULL) {
-        return fault;
-    }
-    if (r->format == FORMAT_NTFY && (path[0] != '/' || strcspn(path + 1, "?#") == 0)) {
-        return "ntfy needs a topic: https://HOST/TOPIC";
-    }
-    if (r->format != FORMAT_TELEGRAM) {
-        return NULL;
-    }
-    read_parameter(url, "chat_id", r->to);
-    bool is_complete = r->to[0] != 0 && strstr(path, "/sendMessage?") != NULL;
+    const char *method = strrchr(url->path, '/');
+    bool is_complete = method != NULL && strcmp(method, "/sendMessage") == 0 &&
+                       url_query_get(url->query, "chat_id", false, r->to, sizeof r->to) &&
+                       r->to[0] != 0;
 
     for (const char *c = r->to; *c != 0; c++) {
-        is_complete &= *c >= ' ';
+        is_complete &= *c >= ' ' && *c <= '~';
     }
     return !is_complete
                ? "Telegram needs https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT"
                : NULL;
+}
+
+static const char *
+read_web(const struct url *url, struct receiver *r)
+{
+    const char *plus = strchr(url->scheme, '+');
+    const char *scheme = plus == NULL ? url->scheme : plus + 1;
+    const char *unprefixed = r->url + (scheme - url->scheme);
+
+    r->format = plus == NULL ? format_of_host(url->host) : FORMAT_COUNT;
+    for (enum receiver_format i = 0; plus != NULL && i < FORMAT_COUNT; i++) {
+        const char *prefix = FORMATS[i].prefix;
+
+        if (prefix != NULL && text_begins(url->scheme, prefix) &&
+            url->scheme + strlen(prefix) == plus) {
+            r->format = i;
+        }
+    }
+    if (r->format == FORMAT_COUNT ||
+        (strcmp(scheme, "https") != 0 && strcmp(scheme, "http") != 0)) {
+        return "unknown kind of URL. Begin it with https://, smtp:// or smtps://. Before https://, "
+               "you can put one of slack+, discord+, teams+, telegram+, ntfy+, json+, heartbeat+";
+    }
+    memmove(r->url, unprefixed, strlen(unprefixed) + 1);
+    if (r->format == FORMAT_NTFY && strcmp(url->path, "/") == 0) {
+        return "ntfy needs a topic: https://HOST/TOPIC";
+    }
+    return r->format == FORMAT_TELEGRAM ? read_telegram(url, r) : NULL;
 }
 
 static bool
@@ -229,51 +172,47 @@ has_second_url(const char *line)
 /* Returns the probable mistake in a usable line, or NULL. Release 0.4.0 accepted all these lines,
  * so they must neither block an update nor stop notifications. */
 static const char *
-find_mistake(const char *line, const struct receiver *r)
+find_mistake(const char *line, const struct url *url, const struct receiver *r)
 {
-    const char *path = path_of(line);
-
     if (strchr(line, '#') != NULL) {
         return "what follows a # is never sent; remove it, or write %23";
     }
     if (has_second_url(line)) {
         return "put each URL on its own line; inside a URL, write , ; | as %2C %3B %7C";
     }
-    if (r->format == FORMAT_NTFY && memchr(path, '@', strcspn(path, "?")) != NULL) {
+    if (r->format == FORMAT_NTFY && strchr(url->path, '@') != NULL) {
         return "an ntfy topic cannot contain @; " ESCAPES;
     }
-    if (r->format == FORMAT_MAIL && path[path[0] == '/'] != '?') {
+    if (r->format == FORMAT_MAIL && strcmp(url->path, "/") != 0) {
         return "an email URL cannot have a path; " ESCAPES;
     }
-    if (r->format == FORMAT_MAIL && strchr(path, '&') != strrchr(path, '&')) {
+    if (r->format == FORMAT_MAIL && strchr(url->query, '&') != strrchr(url->query, '&')) {
         return "an email URL allows only from= and to=, once each; separate several recipients "
                "with commas";
     }
-    if (r->format == FORMAT_TELEGRAM && strstr(strstr(path, "chat_id="), "&chat_id=") != NULL) {
+    if (r->format == FORMAT_TELEGRAM &&
+        strstr(strstr(url->query, "chat_id="), "&chat_id=") != NULL) {
         return "a Telegram URL allows only one chat_id; put each chat on its own line";
-    }
-    if (r->format == FORMAT_TELEGRAM && text_has_control(r->to)) {
-        return "a Telegram chat_id can contain only printable ASCII characters";
     }
     return NULL;
 }
 
 /* NULL, or what is wrong with the line. */
 static const char *
-read_line(const char *line, struct receiver *r)
+read_line(const char *line, struct url *url, struct receiver *r)
 {
-    char host[RECEIVER_FIELD_MAX];
-
     for (const char *at = line; *at != 0; at++) {
         if (*at <= ' ' || *at > '~') {
             return "a URL must be ASCII and cannot contain spaces; put each URL on its own line";
         }
     }
-    if (strstr(line, "://") == NULL || !read_host(line, host)) {
+    if (!encode_login(line, r->url)) {
+        return "it is too long";
+    }
+    if (!url_parse(r->url, url)) {
         return "it is not a URL with a host; " ESCAPES;
     }
-    return text_begins(line, "smtp://") || text_begins(line, "smtps://") ? read_mail(line, r)
-                                                                         : read_web(line, host, r);
+    return is_mail(line) ? read_mail(url, r) : read_web(url, r);
 }
 
 /* False for a URL that is there already. */
@@ -304,6 +243,7 @@ static const char *
 take_line(const char *text, size_t len, unsigned number, struct receivers *out)
 {
     struct receiver r = {0};
+    struct url url;
     char line[RECEIVER_URL_MAX];
 
     if (len >= 2 && (text[0] == '"' || text[0] == '\'') && text[len - 1] == text[0]) {
@@ -314,11 +254,11 @@ take_line(const char *text, size_t len, unsigned number, struct receivers *out)
         return "it is too long; use less than 1024 characters";
     }
     (void)snprintf(line, sizeof line, "%.*s", (int)len, text);
-    const char *fault = read_line(line, &r);
+    const char *fault = read_line(line, &url, &r);
 
     if (fault == NULL && name_it(out, line, &r)) {
         if (out->n < RECEIVERS_MAX) {
-            const char *mistake = find_mistake(line, &r);
+            const char *mistake = find_mistake(line, &url, &r);
 
             if (mistake != NULL) {
                 (void)snprintf(r.mistake, sizeof r.mistake, "line %u: %s", number, mistake);
@@ -329,6 +269,7 @@ take_line(const char *text, size_t len, unsigned number, struct receivers *out)
         }
     }
     explicit_bzero(line, sizeof line);
+    explicit_bzero(&url, sizeof url);
     explicit_bzero(&r, sizeof r);
     return fault;
 }

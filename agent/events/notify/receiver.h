@@ -49,7 +49,4 @@ struct receivers {
 /* Takes all usable lines, also after an error, which names the first bad line by its number. */
 int receivers_parse(const char *text, struct receivers *out, struct err *err) HA_MUST_CHECK;
 
-/* Reads one character or escape of a URL, and moves on. NUL and all beyond ASCII become DEL. */
-char receiver_decode(const char **at);
-
 #endif

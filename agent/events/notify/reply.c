@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "base/require.h"
+#include "base/system/url.h"
 #include "base/text.h"
 
 #define WORD_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
@@ -48,22 +49,30 @@ is_in_url(const char *url, const char *word, size_t len)
     return false;
 }
 
+/* A NUL and all bytes beyond ASCII become DEL. */
+static void
+decode(const char *text, char *out, size_t size)
+{
+    (void)text_copy(out, size, text);
+    const size_t len = url_decode(out);
+
+    for (size_t i = 0; i < len; i++) {
+        if (out[i] == 0 || (unsigned char)out[i] > '~') {
+            out[i] = '\x7f';
+        }
+    }
+}
+
 /* Many servers repeat the path that they do not know, and anybody may read the status. */
 static void
 quote(const struct reply *reply, char out[QUOTE_MAX])
 {
-    char url[RECEIVER_URL_MAX] = "";
-    char answer[REPLY_TEXT_MAX] = "";
+    char url[RECEIVER_URL_MAX];
+    char answer[REPLY_TEXT_MAX];
     size_t len = 0;
 
-    for (const char *at = reply->receiver->url; *at != 0;) {
-        url[len++] = receiver_decode(&at);
-    }
-    len = 0;
-    for (const char *at = reply->answer; *at != 0;) {
-        answer[len++] = receiver_decode(&at);
-    }
-    len = 0;
+    decode(reply->receiver->url, url, sizeof url);
+    decode(reply->answer, answer, sizeof answer);
     for (const char *at = answer; *at != 0 && len + TOKEN_BYTES < QUOTE_MAX;) {
         const size_t n = strspn(at, WORD_BYTES);
 

@@ -186,8 +186,8 @@ void http_stream_end(struct http_server *server, struct http_ticket ticket);
 const char *http_request_header(const struct http_request *request, const char *name);
 
 /*
- * The value of `key` in a query, percent-decoded. False when it is not there, does not fit or is
- * badly encoded; `out` is "" then.
+ * The value of `key` in a query, percent-decoded. False when it is not there, does not fit or
+ * contains a NUL; `out` is "" then.
  */
 bool http_query_get(const char *query, const char *key, char *out, size_t size);
 

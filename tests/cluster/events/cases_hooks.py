@@ -106,6 +106,7 @@ def wrong_hooks_are_refused_before_a_start(run):
             ({"HA_HOOKS": directory(*map(str, range(17)))}, "too many hooks"),
             ({"HA_HOOK_TIMEOUT_MS": "60000"}, "HA_HOOK_TIMEOUT_MS=60000"),
             ({"HA_WEBHOOK_URL": f"file:///{TOKEN}"}, "HA_WEBHOOK_URL is not a valid URL"),
+            ({"HA_WEBHOOK_URL": f"https://a:{TOKEN}/"}, "HA_WEBHOOK_URL is not a valid URL"),
             ({"HA_WEBHOOK_URL": f"https://a/{TOKEN}\nupload-file=/x"},
              "HA_WEBHOOK_URL is not a valid URL"),
             ({"HA_WEBHOOK_URL": f"https://{TOKEN}" * 99}, "HA_WEBHOOK_URL: too long"),

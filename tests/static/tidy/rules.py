@@ -96,7 +96,7 @@ OWNERS = {
     r"jansson\.h": ["agent/audit/", "agent/events/", "agent/api/", "tools/", "tests/",
                     "agent/postgres/bootstrap/pg_diverged.h", "agent/postgres/activity/",
                     "agent/postgres/catalog/pg_collation.c"],
-    r"curl/": ["tools/client/"],
+    r"curl/": ["base/system/url.c", "tools/client/"],
     r"libsmartcols\.h": ["tools/hactl/output/table.c"],
     r"yaml\.h": ["tools/hactl/output/yaml_text.c"],
     r"llhttp\.h": ["agent/net/"],

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "base/sftp.h"
+#include "base/system/sftp.h"
 
 #define HEX "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 #define SHOWN "SHA256:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU"
@@ -32,6 +32,10 @@ an_address_has_user_host_port_and_path(void **state)
                                         "sftp://u@nas:p",
                                         "sftp://u@-nas/p",
                                         "sftp://u@n;s/p",
+                                        "sftp://u@nas/p?q",
+                                        "sftp://u@nas/p#q",
+                                        "sftp:///u@nas/p",
+                                        "sftp://u@[fd00::1]/p",
                                         "sftp://" HEX "@nas/p"};
     struct sftp_place place;
 
@@ -43,6 +47,9 @@ an_address_has_user_host_port_and_path(void **state)
     assert_string_equal(place.path, "/files/a");
     assert_true(sftp_parse("sftp://u@192.0.2.1/a", &place));
     assert_int_equal(place.port, 22);
+    assert_true(sftp_parse("sftp://U_1@Nas_2:022/a/../b", &place));
+    assert_string_equal(place.host, "Nas_2");
+    assert_string_equal(place.path, "/a/../b");
     for (size_t i = 0; i < HA_COUNT_OF(WRONG); i++) {
         assert_false(sftp_parse(WRONG[i], &place));
     }

@@ -63,6 +63,9 @@ a_bad_line_is_named_without_its_token_and_the_others_count(void **state)
         "slak+https://a/SECRET",
         "https://a/SECRET https://b/SECRET",
         "https://api.telegram.org/botSECRET/sendMessage?chat_id=%0A",
+        "https://api.telegram.org/botSECRET/sendMessage?chat_id=%ff",
+        "https://a:65536/SECRET",
+        "telegram+https://a/botSECRET/sendMessage?chat_id",
         "https://me:SECRET@ntfy.sh/",
         "https://api.telegram.org/botSECRET/sendMessage",
         "smtp://me:SECRET@mail?to=a@b",
@@ -92,7 +95,6 @@ a_url_that_0_4_0_accepted_is_used_and_its_mistake_is_named(void **state)
         "https://a/SECRET?x=1,https://b/SECRET",
         "https://a/SECRET,ntfy+https://b/SECRET",
         "ntfy+https://me:12/SECRET@host/topic",
-        "https://api.telegram.org/botSECRET/sendMessage?chat_id=%ff",
         "smtp://me:SECRET@mail?from=a@b&to=a@b&subject=Hawser",
         "smtp://me:SECRET@mail?from=a@b&to=a@b&to=c@d",
         "smtp://me:SECRET@mail?from=a@b&to=a@b&cc=c@d",
@@ -118,12 +120,13 @@ a_login_is_escaped_for_curl(void **state)
 
     (void)state;
     assert_int_equal(receivers_parse("ntfy+https://me:a@;%2F%z@host/topic\n"
-                                     "smtp://me:a;b;AUTH=LOGIN@host/?from=a@b&to=a@b",
+                                     "smtp://me:a;b;AUTH=LOGIN@host/?from=a@b&to=a+c@b",
                                      &all,
                                      &err),
                      HA_OK);
-    assert_string_equal(all.at[0].url, "https://me:a%40%3B%2F%25z@host/topic");
+    assert_string_equal(all.at[0].url, "https://me:a%40%3B%2F%z@host/topic");
     assert_string_equal(all.at[1].url, "smtp://me:a%3Bb;AUTH=LOGIN@host");
+    assert_string_equal(all.at[1].to, "a+c@b");
 }
 
 static void

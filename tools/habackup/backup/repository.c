@@ -8,7 +8,7 @@
 
 #include "base/memory.h"
 #include "base/names.h"
-#include "base/sftp.h"
+#include "base/system/sftp.h"
 #include "base/text.h"
 #include "tools/habackup/backup/option.h"
 

@@ -1,8 +1,10 @@
 #include "tools/hactl/health/activity.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/api/activity/activity_filter.h"
+#include "base/system/url.h"
 #include "base/text.h"
 #include "tools/hactl/common/change.h"
 #include "tools/hactl/health/activity_text.h"
@@ -43,13 +45,13 @@ add_servers(json_t *servers, const json_t *more)
 static void
 format_path(const char *name, char path[PATH_SIZE])
 {
-    size_t len = text_copy(path, PATH_SIZE, "/hawser/activity");
+    const size_t len = text_copy(path, PATH_SIZE, "/hawser/activity");
 
     if (name[0] != '\0' && strlen(name) <= NAME_LEN_MAX) {
-        len += text_copy(path + len, PATH_SIZE - len, "?name=");
-        for (; *name != '\0'; name++) {
-            len += (size_t)snprintf(path + len, PATH_SIZE - len, "%%%02X", (unsigned char)*name);
-        }
+        char *encoded = url_encode(name, strlen(name));
+
+        (void)snprintf(path + len, PATH_SIZE - len, "?name=%s", encoded);
+        free(encoded);
     }
 }
 

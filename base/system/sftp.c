@@ -1,9 +1,10 @@
-#include "base/sftp.h"
+#include "base/system/sftp.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "base/number.h"
+#include "base/system/url.h"
 #include "base/text.h"
 
 #define DIGITS "0123456789"
@@ -16,37 +17,33 @@
 static const char BASE64[] = ALNUM "+/";
 static const char HEX[] = DIGITS "abcdef";
 
-/* Returns what follows the name; NULL if there is none that fits. */
-static const char *
-take_name(const char *at, char *out, size_t size)
+/* False for a name that is too long, or that another program could take for an option. */
+static bool
+take_name(const char *name, char *out, size_t size)
 {
-    const size_t len = strspn(at, OF_NAME);
+    const size_t len = strlen(name);
 
-    (void)snprintf(out, size, "%.*s", (int)len, at);
-    return len == 0 || len >= size || at[0] == '-' ? NULL : at + len;
+    (void)text_copy(out, size, name);
+    return len > 0 && len < size && strspn(name, OF_NAME) == len && name[0] != '-';
 }
 
 bool
 sftp_parse(const char *address, struct sftp_place *out)
 {
-    const char *at = text_begins(address, SFTP_SCHEME)
-                         ? take_name(address + strlen(SFTP_SCHEME), out->user, sizeof out->user)
-                         : NULL;
+    struct url url;
+    uint64_t port = 22;
 
-    at = at != NULL && *at == '@' ? take_name(at + 1, out->host, sizeof out->host) : NULL;
-    out->port = 22;
-    if (at != NULL && *at == ':') {
-        const size_t len = strspn(at + 1, DIGITS);
-        char digits[8];
-        uint64_t port = 0;
-
-        (void)snprintf(digits, sizeof digits, "%.*s", (int)len, at + 1);
-        out->port =
-            len < sizeof digits && number_parse(digits, UINT16_MAX, &port) ? (unsigned)port : 0;
-        at += 1 + len;
+    if (!text_begins(address, SFTP_SCHEME) || strpbrk(address, "?#") != NULL ||
+        !url_parse(address, &url) || url.password[0] != '\0' ||
+        (url.port[0] != '\0' && !number_parse(url.port, UINT16_MAX, &port))) {
+        return false;
     }
-    out->path = at;
-    return at != NULL && *at == '/' && out->port != 0;
+    out->port = (unsigned)port;
+    out->path = address + strlen(address) - strlen(url.path);
+    /* The path must be written, and not as for scp, after a colon. */
+    return strcmp(out->path, url.path) == 0 && out->path[-1] != ':' && port != 0 &&
+           take_name(url.user, out->user, sizeof out->user) &&
+           take_name(url.host, out->host, sizeof out->host);
 }
 
 static bool
