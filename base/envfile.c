@@ -38,24 +38,43 @@ envfile_mark(const char *text)
     return strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
 }
 
-/* Of the line end at `at`, or of the NUL there. */
+/* Of the line end at `at`. */
 static size_t
 end_length(const char *at)
 {
     return strncmp(at, "\r\n", 2) == 0 ? 2 : 1;
 }
 
+/* The number of the first line with a NUL byte, or 0. */
+static unsigned
+find_binary_line(const char *text, size_t len)
+{
+    unsigned line = 1;
+
+    if (strlen(text) == len) {
+        return 0;
+    }
+    for (; *(text += strcspn(text, "\r\n")) != '\0'; text += end_length(text)) {
+        line++;
+    }
+    return line;
+}
+
+int
+envfile_check(const char *text, size_t len, struct err *err)
+{
+    const unsigned line = find_binary_line(text, len);
+
+    return line == 0 ? HA_OK : err_set(err, HA_EINVAL, "line %u: " NO_TEXT, line);
+}
+
 int
 envfile_clean(char *text, size_t len, struct err *err)
 {
     const char *at = text;
-    unsigned line = 1;
 
-    if (strlen(text) < len) {
-        for (; *(at += strcspn(at, "\r\n")) != '\0'; at += end_length(at)) {
-            line++;
-        }
-        return err_set(err, HA_EINVAL, "line %u: " NO_TEXT, line);
+    if (envfile_check(text, len, err) != HA_OK) {
+        return HA_EINVAL;
     }
     /* Files that were joined have a mark at the beginning of each part. */
     while (*(at += envfile_mark(at)) != '\0') {
@@ -79,21 +98,27 @@ envfile_next(struct envfile *file, struct err *err)
     char *line;
     size_t len;
 
+    if (!file->is_clean) {
+        len = (size_t)(file->end - file->at);
+        file->is_clean = true;
+        if (envfile_clean(file->at, len, NULL) != HA_OK) {
+            file->line += find_binary_line(file->at, len);
+            file->at = file->end;
+            return err_set(err, HA_ECORRUPT, NO_TEXT);
+        }
+        file->end = file->at + strlen(file->at);
+    }
     do {
         if (file->at >= file->end) {
             return HA_ENOTFOUND;
         }
         line = file->at;
-        len = strcspn(line, "\r\n");
+        len = strcspn(line, "\n");
         file->line++;
-        if (line[len] == '\0' && line + len < file->end) {
-            file->at = file->end;
-            return err_set(err, HA_ECORRUPT, NO_TEXT);
-        }
-        file->at += len + end_length(line + len);
+        file->at += len + 1;
         file->is_padded = len > 0 && strchr(BLANKS, line[len - 1]) != NULL;
         cut(line, len);
-        line = skip_blanks(line + envfile_mark(line));
+        line = skip_blanks(line);
     } while (line[0] == '\0' || line[0] == '#');
     if (begins_with(line, "EXPORT") && strspn(line + 6, BLANKS) > 0) {
         line = skip_blanks(line + 6);

@@ -24,14 +24,20 @@ struct envfile {
     char *name;     /* after HA_EINVAL: the first word of the line */
     char *value;    /* as it is written */
     bool is_padded; /* blanks were cut from the value, and none stand before the = */
+    bool is_clean;  /* the text has been through envfile_clean() */
 };
 
-/* The length of the byte order mark that the text begins with, or 0. */
+/* The length of the byte order mark that the text begins with, or 0. It is for text that cannot go
+ * through envfile_clean(): a stream, or a secret from which keys were derived. */
 size_t envfile_mark(const char *text);
+
+/* HA_EINVAL with "line N: ..." if there is a NUL among the `len` bytes, as in UTF-16. A NUL must
+ * follow them. */
+int envfile_check(const char *text, size_t len, struct err *err) HA_MUST_CHECK;
 
 /*
  * Leaves the `len` bytes, which have a NUL behind them, as a string without byte order marks whose
- * lines end with LF. HA_EINVAL with "line N: ..." for UTF-16; the text is as it was then.
+ * lines end with LF. If envfile_check() fails, the text stays as it was.
  */
 int envfile_clean(char *text, size_t len, struct err *err) HA_MUST_CHECK;
 

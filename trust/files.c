@@ -104,12 +104,11 @@ static int
 parse_text(char *text, size_t len, parse_fn parse, struct trust_material *out, struct err *err)
 {
     text[len] = '\0';
-    if (envfile_clean(text, len, NULL) == HA_OK) {
-        return parse(text, strlen(text), out, err);
+    if (envfile_clean(text, len, err) != HA_OK) {
+        (void)err_prefix(err, "not a PEM file");
+        return HA_EINVAL;
     }
-    return parse(text, len, out, err) == HA_OK
-               ? HA_OK
-               : err_prefix(err, "the file is UTF-16 or binary data");
+    return parse(text, strlen(text), out, err);
 }
 
 static int

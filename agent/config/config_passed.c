@@ -70,7 +70,7 @@ is_a_secret(const struct secrets *secrets, const char *value)
 
 /* The text of a file without its last line ends; else why there is none. */
 static const char *
-read_value(int dir, const char *name, char value[VALUE_MAX])
+read_value(int dir, const char *name, char value[VALUE_MAX], struct err *why)
 {
     const int fd = openat(dir, name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     ssize_t len = fd < 0 ? -1 : read(fd, value, VALUE_MAX);
@@ -86,9 +86,7 @@ read_value(int dir, const char *name, char value[VALUE_MAX])
         len--;
     }
     value[len] = '\0';
-    return len == 0                       ? "empty"
-           : strlen(value) != (size_t)len ? "the file is UTF-16, or contains a NUL byte"
-                                          : NULL;
+    return len == 0 ? "empty" : envfile_check(value, (size_t)len, why) != HA_OK ? why->text : NULL;
 }
 
 /* What was encrypted with a byte order mark in its key is lost without that mark. */
@@ -110,9 +108,10 @@ add_file(struct config *config, int dir, const char *name, struct err *err)
 {
     static char value[VALUE_MAX];
     const char *fault = fault_of(name, strlen(name));
+    struct err why;
 
     if (fault == NULL) {
-        fault = read_value(dir, name, value);
+        fault = read_value(dir, name, value, &why);
     }
     const char *unmarked = value + envfile_mark(value);
 

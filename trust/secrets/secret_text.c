@@ -50,8 +50,7 @@ check_text(const char *name, const char *path, struct secret_text *secret, struc
         return err_set(
             err, HA_EINVAL, "%s%s%s: empty. Write the secret as one line of text", name, of, file);
     }
-    if (strlen(secret->bytes) != secret->len &&
-        envfile_clean(secret->bytes, secret->len, err) != HA_OK) {
+    if (envfile_check(secret->bytes, secret->len, err) != HA_OK) {
         (void)err_prefix(err, "%s%s%s", name, of, file);
         return HA_EINVAL;
     }

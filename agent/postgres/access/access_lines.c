@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "base/envfile.h"
 #include "base/reason.h"
 
 #define LINE_BYTES_MAX 4096
@@ -214,7 +213,6 @@ access_lines_read(
     if (strlen(text) > ACCESS_TEXT_MAX) {
         return err_set(err, HA_EINVAL, "too long; the limit is %d bytes", ACCESS_TEXT_MAX);
     }
-    text += envfile_mark(text); /* of a copy that an earlier version has kept */
     for (unsigned number = 1; *text != '\0'; number += n_taken) {
         const char *fault = take_line(&text, &line, &n_taken);
 

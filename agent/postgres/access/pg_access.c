@@ -122,7 +122,7 @@ fall_back(const struct postgres *pg, const struct source *source, struct outcome
     char *copy;
 
     path_of_copy(pg, source, path);
-    if (pg_file_read(path, &copy, NULL) != HA_OK) {
+    if (pg_file_read_users(path, &copy, &err) != HA_OK) {
         return;
     }
     const int rc = access_judge(pg, pg->access->dir, source->kind, copy, &o->lines, &err);

@@ -58,6 +58,7 @@ the_way_of_writing_changes_nothing(void **state)
         assert_string_equal(read_all(texts[i], strlen(texts[i]), false), "1:A=<b, c>");
     }
     assert_string_equal(READ("# a\r\n\r\nA=\nB= # c\rexport=''", false), "3:A=<>4:B=<>5:export=<>");
+    assert_string_equal(READ("\357\273\277A=b\r\n\357\273\277C=d\r\n", false), "1:A=<b>2:C=<d>");
 }
 
 static void
@@ -83,6 +84,7 @@ what_is_ambiguous_gets_its_line_and_its_cause(void **state)
     assert_string_equal(READ("A='b' # c", true), "1:it is unclear");
     assert_string_equal(READ("\377\376A\0=\0b\0\n\0", false), "1:UTF-16 or bin");
     assert_string_equal(READ("\0A\0=\0b\0\n", false), "1:UTF-16 or bin");
+    assert_string_equal(READ("A=b\r\nC\0=\0d\0", false), "2:UTF-16 or bin");
 }
 
 static void

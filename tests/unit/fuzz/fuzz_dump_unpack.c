@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/envfile.h"
 #include "tests/unit/fuzz/fuzz.h"
 #include "tools/hactl/app/unpack.h"
 
@@ -23,7 +24,14 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     unpack_begin(&u, fd, "false", &err);
     const size_t n = fread(sql, 1, sizeof sql, u.sql);
 
-    REQUIRE(u.n > 0 || (n == len && memcmp(sql, data, len) == 0), "plain SQL stays as it is");
+    REQUIRE(u.n > 0 || (n <= len && memcmp(sql, data + len - n, n) == 0),
+            "plain SQL stays as it is");
+    for (size_t i = 0; u.n == 0 && i < len - n; i += 3) {
+        char mark[4] = "";
+
+        REQUIRE(i + 3 <= len - n && envfile_mark(memcpy(mark, data + i, 3)) == 3,
+                "only byte order marks are left out");
+    }
     unpack_end(&u, &err);
     REQUIRE(n > 0 || err.code != HA_OK, "an empty dump is refused");
     REQUIRE(waitpid(-1, NULL, WNOHANG) < 0 && errno == ECHILD, "no process is left");

@@ -31,7 +31,7 @@ lines_keep_their_numbers_or_are_refused_with_them(void **state)
         const char *outcome; /* the lines, or the beginning of the error */
     } rows[] = {
         {ACCESS_HBA, 15, "# a\n\n", ""},
-        {ACCESS_HBA, 15, "\xef\xbb\xbf# a\r\nlocal a b peer# c\r\n", "\nlocal a b peer\n"},
+        {ACCESS_HBA, 15, "# a\r\nlocal a b peer# c\r\n", "\nlocal a b peer\n"},
         {ACCESS_HBA,
          13,
          "local a \\\nb peer\nlocal c d peer",

@@ -217,6 +217,32 @@ time_alone_makes_a_file_bad(void **state)
     }
 }
 
+static void
+a_pem_file_may_have_a_byte_order_mark_but_no_nul(void **state)
+{
+    const struct trust_secret secrets[2] = {NEW, NONE};
+    struct trust_config config = {.address = "192.0.2.1"};
+    FILE *files[] = {file_of(TRUST_PEM_CAS, config.ca_file),
+                     file_of(TRUST_PEM_CERT, config.cert_file),
+                     file_of(TRUST_PEM_KEY, config.key_file)};
+    char *pem = trust_material_pem(&a.http, TRUST_PEM_CERT);
+    struct err err = {0};
+
+    (void)state;
+    rewind(files[1]);
+    assert_true(fprintf(files[1], "\357\273\277%s\r\n", pem) > 0 && fflush(files[1]) == 0);
+    trust_keeper_close(&b);
+    assert_int_equal(trust_keeper_open(&b, &config, secrets, NOW, &err), HA_OK);
+    assert_true(fputc(0, files[1]) == 0 && fflush(files[1]) == 0);
+    trust_keeper_close(&b);
+    assert_int_equal(trust_keeper_open(&b, &config, secrets, NOW, &err), HA_EINVAL);
+    assert_non_null(strstr(err.text, "UTF-16 or binary data"));
+    trust_text_free(pem);
+    for (size_t i = 0; i < HA_COUNT_OF(files); i++) {
+        (void)fclose(files[i]);
+    }
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int
@@ -230,6 +256,7 @@ main(void)
         CASE(members_believe_each_other_at_each_step_of_a_rotation),
         CASE(a_gateway_gets_nothing_that_reads_as_an_address),
         CASE(time_alone_makes_a_file_bad),
+        CASE(a_pem_file_may_have_a_byte_order_mark_but_no_nul),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,6 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/envfile.h"
 #include "base/memory.h"
 #include "base/system/program.h"
 #include "base/system/small_file.h"
@@ -16,9 +17,6 @@
 #define MAGIC_MAX 7
 #define TOO_NEW "unsupported version" /* pg_restore's words */
 #define BY_HAND ", and give the result to this command, as a file or with - through a pipe"
-#define UTF16                                                                                      \
-    "is encoded in UTF-16, which happens with the > operator of PowerShell. Create it again with " \
-    "pg_dump --file"
 
 static const struct form {
     const char *magic;
@@ -29,11 +27,8 @@ static const struct form {
     {"\x1f\x8b", {"gzip", "-d"}, NULL},
     {"PGDMP", {"pg_restore", "--file=-", "--create", "--format=custom"}, NULL},
     {"toc.dat", {"pg_restore", "--file=-", "--create", "--format=tar"}, NULL},
-    {"\xef\xbb\xbf", {"tail", "-c", "+4"}, NULL},
     {"--\r-", {NULL}, "has lines that end with only a carriage return (CR)."
                       " Use the unmodified output of pg_dump"},
-    {"\xff\xfe", {NULL}, UTF16},
-    {"\xfe\xff", {NULL}, UTF16},
     {"PK\x03\x04", {NULL}, "is a ZIP file; unpack it with unzip" BY_HAND},
     {"BZh", {NULL}, "is compressed; unpack it with bzip2 -d" BY_HAND},
     {"\3757zXZ", {NULL}, "is compressed; unpack it with xz -d" BY_HAND},
@@ -51,7 +46,7 @@ struct head {
     size_t len;
 };
 
-/* NULL for plain SQL, or for nothing that is known. */
+/* NULL for plain SQL, or for nothing that is known. A byte order mark is left out of `head`. */
 static const struct form *
 read_form(int fd, struct head *head)
 {
@@ -59,7 +54,9 @@ read_form(int fd, struct head *head)
     while (head->len < sizeof head->bytes - 1 &&
            (head->len < MAGIC_MAX || strchr(head->bytes, '\n') == NULL) &&
            read(fd, head->bytes + head->len, 1) == 1) {
-        head->len++;
+        if (++head->len == envfile_mark(head->bytes)) {
+            *head = (struct head){0};
+        }
     }
     for (size_t i = 0; i < HA_COUNT_OF(FORMS); i++) {
         if (text_begins(head->bytes, FORMS[i].magic)) {
@@ -100,6 +97,7 @@ unpack_begin(struct unpack *u, int take_fd, const char *pg_restore, struct err *
 {
     const struct form *form;
     struct head head;
+    struct err why;
     int fd = take_fd;
 
     *u = (struct unpack){.complaints = memfd_create("complaints", MFD_CLOEXEC)};
@@ -121,6 +119,12 @@ unpack_begin(struct unpack *u, int take_fd, const char *pg_restore, struct err *
                       form != NULL
                           ? form->refusal
                           : "is empty. If you pass it through docker exec, add the option -i");
+    } else if (form == NULL && envfile_check(head.bytes, head.len, &why) != HA_OK) {
+        (void)err_set(err,
+                      HA_EINVAL,
+                      "the dump, %s. If PowerShell's > operator wrote it, characters may be "
+                      "damaged, so create it again with pg_dump --file",
+                      why.text);
     }
     u->sql = MUST(fdopen(fd, "r"));
     if (head.len == 0) {
