@@ -102,7 +102,7 @@ HEALTHCHECK --interval=10s --timeout=30s --start-period=120s --retries=6 \
 ENTRYPOINT ["/usr/lib/hawser/hainit"]
 CMD ["/usr/sbin/haagent"]
 # By hawser.hadeploy, deploy/hawser finds the hadeploy of its release.
-LABEL hawser.hadeploy="0.6" \
+LABEL hawser.hadeploy="0.7" \
       hawser.release="${VERSION} ${REVISION}" \
       org.opencontainers.image.title="hawser-database" \
       org.opencontainers.image.description="PostgreSQL with Hawser's agent" \

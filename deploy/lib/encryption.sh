@@ -5,8 +5,8 @@
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 # Prints the passphrase's entry in HAWSER_SECRETS, or the passphrase if the file itself has it.
-passphrase_source() { peek HAWSER_SECRETS | grep -oE "\b$PASSPHRASE=[^, ]+" || peek "$PASSPHRASE"; }
-encryption_state() { if [[ -n $(peek HA_BACKUP) && -n $(passphrase_source) ]]; then echo on; else echo off; fi; }
+passphrase_source() { setting HAWSER_SECRETS | grep -oE "\b$PASSPHRASE=[^, ]+" || setting "$PASSPHRASE"; }
+encryption_state() { if [[ -n $(setting HA_BACKUP) && -n $(passphrase_source) ]]; then echo on; else echo off; fi; }
 
 warn_of_passphrase() {
     warn "the backups are encrypted, and their passphrase has not been saved. If these machines are lost, the backups" \
@@ -16,6 +16,7 @@ warn_of_passphrase() {
 # The secret is created with the other wanted ones.
 put_passphrase() {
     read_files "$draft"
+    read_values
     [ -n "$(passphrase_source)" ] || put_repository_secrets CIPHER_PASS "$(random_text)"
     replace_line "$CIPHER_TYPE" aes-256-cbc
 }
@@ -27,11 +28,12 @@ is_remote() { [[ ${option[backup]} = @(s3|sftp)://* ]]; }
 # A script that was written for an earlier release does not know that it must save a passphrase.
 put_encryption() {
     read_files "$draft"
+    read_values
     if [[ ${option[encrypt]} = on && ${option[backup]} = none ]]; then
         die "--encrypt on: there are no backups to encrypt, because of --backup none"
     elif [[ ${option[encrypt]} = off && $(encryption_state) = on ]]; then
         die "--encrypt off: ${option[env_file]} sets $PASSPHRASE. Remove either that setting or this option"
-    elif [[ -z ${option[encrypt]} && -t 0 && -t 2 && -z $(peek "$CIPHER_TYPE") ]] && is_remote; then
+    elif [[ -z ${option[encrypt]} && -t 0 && -t 2 && -z $(setting "$CIPHER_TYPE") ]] && is_remote; then
         option[encrypt]=on
     fi
     [ "${option[encrypt]}" != on ] || put_passphrase
@@ -39,6 +41,7 @@ put_encryption() {
 
 tell_of_encryption() {
     read_files
+    read_values
     if [ "$(encryption_state)" = on ]; then
         say "the backups will be encrypted, and cannot be restored without their passphrase. After the deployment," \
             "run '$(me save FILE)', which writes the passphrase into that file. Keep the file off these machines"

@@ -4,11 +4,13 @@
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 declare -A tried_ssh=() # by node
+is_release_loaded=''
 
 # A clone has no such files. hawser.env is there to be edited, so its checksum does not count.
+# shellcheck disable=SC2034 # the other parts read `reader`
 load_release() {
     local kind file said
-    [ -n "${option[has_release]}" ] || return 0
+    [[ -n ${option[has_release]} && -z $is_release_loaded ]] || return 0
     doing "checking the release files"
     (cd -P "$here/.." && grep -E -e '  (hawser-.*\.tar\.gz|upgrade\.Dockerfile)$' \
         -e '  deploy/(hawser|launcher|install-copy|starting-settings|.*\.sh)$' SHA256SUMS |
@@ -23,6 +25,7 @@ load_release() {
             die "Docker could not load ${file##*/}. No task was stopped. Copy the release files to this machine again"
         say "loaded ${option[image_of_$kind]}"
     done
+    is_release_loaded=1 reader='' # from now on, the release's own image comes first
 }
 
 tag_image() { docker tag "$1" "$2" && docker tag "$1" "$3"; }

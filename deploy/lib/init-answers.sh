@@ -17,15 +17,15 @@ secret_for() {
     echo "${STACK}_$1_$({ docker info --format '{{.Swarm.Cluster.ID}}'; printf %s "$2"; } | sha256sum | cut -c 1-12)"
 }
 
-# Prints the file of the flag $1, which is named $2.
+# Prints the file of the flag $1, which is named $2. need_reader must have run.
 read_answer_file() {
     [[ -r $2 && ! -d $2 ]] || die "$1: the file does not exist or is not readable"
-    head -c 65536 <"$2" | tr -d '\0' | sed $'1s/^\xef\xbb\xbf//; s/\r*$//' | tr '\r' '\n'
+    read_with_hadeploy text "$2" < <(head -c 65536 <"$2")
 }
 
 ask_for_repository() {
     local places="sftp://USER@HOST/PATH, s3://BUCKET/PATH, a /DIRECTORY that all nodes share, or none"
-    option[backup]=${option[backup]:-$(peek HA_BACKUP)}
+    option[backup]=${option[backup]:-$(setting HA_BACKUP)}
     ask_user backup "Where should backups be stored ($places)?" "--backup $places"
     option[backup]=${option[backup]%/}
     [[ ${option[backup]} != *[[:space:]\"\'\#\$,]* ]] ||
@@ -35,8 +35,8 @@ ask_for_repository() {
     sftp://*) [[ ${option[backup]} =~ $SFTP_URL && ${BASH_REMATCH[1]} != *:* && ${BASH_REMATCH[2]} != -* ]] ||
         die "--backup: use the form sftp://USER@HOST/PATH or sftp://USER@HOST:PORT/PATH, without a password" ;;
     s3://?*)
-        option[s3_endpoint]=${option[s3_endpoint]:-$(peek PGBACKREST_REPO1_S3_ENDPOINT)}
-        option[s3_region]=${option[s3_region]:-$(peek PGBACKREST_REPO1_S3_REGION)}
+        option[s3_endpoint]=${option[s3_endpoint]:-$(setting PGBACKREST_REPO1_S3_ENDPOINT)}
+        option[s3_region]=${option[s3_region]:-$(setting PGBACKREST_REPO1_S3_REGION)}
         ask_user s3_endpoint "Host name of the S3 server (such as s3.eu-central-1.amazonaws.com):" "--s3-endpoint HOST"
         ask_user s3_region "Region of the bucket (such as eu-central-1):" "--s3-region NAME"
         [[ ${option[s3_endpoint]}${option[s3_region]} =~ ^[][A-Za-z0-9_.:/-]*$ ]] ||
@@ -54,6 +54,7 @@ read_receivers() {
     none) ;;
     *://*) receivers=${option[notify]} ;;
     *)
+        need_reader
         receivers=$(read_answer_file "--notify takes a URL, none, or a file of URLs" "${option[notify]}")
         [[ $receivers = *://* ]] || die "--notify: the file contains no URL. Put one notification URL on each line"
         ;;
@@ -77,7 +78,7 @@ put_receivers() {
 # Arguments: a variable of pgBackRest's first repository and its secret value, and so on.
 put_repository_secrets() {
     local name list
-    list=$(peek HAWSER_SECRETS)
+    list=$(setting HAWSER_SECRETS)
     while [ $# -gt 0 ]; do
         name=$(secret_for backup "$2")
         wanted_secrets[$name]=$2
@@ -123,7 +124,7 @@ put_sftp() {
     [[ ${option[backup]} =~ $SFTP_URL ]]
     local account=${BASH_REMATCH[1]} host=${BASH_REMATCH[2]} port=${BASH_REMATCH[4]:-22} key
     host=${host#[} host=${host%]}
-    [ -n "$(peek PGBACKREST_REPO1_SFTP_HOST_FINGERPRINT)" ] || pin_host_key "$host" "$port"
+    [ -n "$(setting PGBACKREST_REPO1_SFTP_HOST_FINGERPRINT)" ] || pin_host_key "$host" "$port"
     if [ -z "${option[backup_key]}" ]; then
         made_key=${option[env_directory]}/backup-key option[backup_key]=$made_key
         [[ -e $made_key || -e $made_key.pub ]] || ssh-keygen -q -t ed25519 -N '' -C "hawser $STACK" -f "$made_key"

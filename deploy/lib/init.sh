@@ -103,7 +103,7 @@ overwrite_with_draft() {
 
 # A script that was written for an earlier release may have clients that the firewall would refuse.
 choose_firewall() {
-    [ -z "${option[firewall]}$(peek HAWSER_FIREWALL)" ] || return 0
+    [ -z "${option[firewall]}$(setting HAWSER_FIREWALL)" ] || return 0
     if [[ -t 0 && -t 2 ]]; then
         option[firewall]=on
         say "a firewall will close Hawser's ports to all hosts outside the Swarm. To allow a client or a monitoring" \
@@ -117,6 +117,7 @@ choose_firewall() {
 write_first_file() {
     begin_draft < <(own_lines)
     name_new_stack
+    read_values
     ask_for_repository
     ask_for_receivers
     end_if_faulty
@@ -142,13 +143,14 @@ write_first_file() {
 keep_first_file() {
     local name='' backup=${option[backup]%/}
     read_files
+    read_values
     STACK=$(peek STACK hawser)
     [ -z "${option[notify]}" ] || read_receivers
-    [[ -z ${option[notify]} || $(peek NOTIFY_SECRET) = "$(name_of_receivers)" ]] || name=NOTIFY_SECRET
-    [[ -z ${option[failover]} || $(peek HA_FAILOVER) = "${option[failover]}" ]] || name=HA_FAILOVER
-    [[ -z ${option[firewall]} || $(peek HAWSER_FIREWALL off) = "${option[firewall]}" ]] || name=HAWSER_FIREWALL
+    [[ -z ${option[notify]} || $(setting NOTIFY_SECRET) = "$(name_of_receivers)" ]] || name=NOTIFY_SECRET
+    [[ -z ${option[failover]} || $(setting HA_FAILOVER) = "${option[failover]}" ]] || name=HA_FAILOVER
+    [[ -z ${option[firewall]} || $(setting HAWSER_FIREWALL off) = "${option[firewall]}" ]] || name=HAWSER_FIREWALL
     [[ -z ${option[encrypt]} || $(encryption_state) = "${option[encrypt]}" ]] || name=$CIPHER_TYPE
-    [[ -z $backup || $(peek HA_BACKUP) = "${backup#none}" ]] || name=HA_BACKUP
+    [[ -z $backup || $(setting HA_BACKUP) = "${backup#none}" ]] || name=HA_BACKUP
     [ -z "$name" ] ||
         die "${option[env_file]} already exists with a different $name, and init never overwrites it. Edit the file," \
             "or rename it and run init again"

@@ -5,9 +5,10 @@
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 HADEPLOY=/usr/lib/hawser/hadeploy
-PROTOCOL=0.6
+PROTOCOL=0.7
 twin=''   # a member's container of the reader's image on this node
 asking=() # the processes that answer questions
+declare -A value_in_file=()
 
 # The limit is that of hadeploy. A dump that was named by mistake is not copied first.
 copy_within_limit() {
@@ -31,19 +32,41 @@ read_files() {
     [ $# -gt 0 ] || check_stack_of_named_file
 }
 
-# The value of $1 at a glance, or $2: the image's name is needed before anything can be run from it. What the
-# caller's environment has comes before hawser.env, and an env.py before both.
+# The value of $1, or $2, where hadeploy cannot be asked: the image's name is needed before that image can be pulled,
+# and `status`, `logs` and hactl must find the stack and its members on a machine that has no image of this release.
+# Use it only for such names, addresses and ports, which contain no quote and no #. For all else, use `setting`.
+# What the caller's environment has comes before hawser.env, and an env.py before both.
 peek() {
     local value
     value=$({ cat "$facts/env"; echo; grep -z "^$1=" "$scratch/environment" || true; echo; cat "$facts/env.py"; } |
-        value_in "$1")
+        tr -s '\0\r' '\n' | LC_ALL=C sed -nE \
+        "s/^[^[:alnum:]_#]*(export\s+)?$1\s*=\s*[\"']?([^\"'#]*[^\"'#[:space:]]).*/\2/p" | tail -n 1)
     echo "${value:-${2:-}}"
 }
 
-# The last value that the standard input gives the variable $1.
-value_in() {
-    tr -s '\0\r' '\n' | LC_ALL=C sed -nE \
-        "s/^[^[:alnum:]_#]*(export\s+)?$1\s*=\s*[\"']?([^\"'#]*[^\"'#[:space:]]).*/\2/p" | tail -n 1
+# Prints the `text` or the `values` ($1) of the standard input, as hadeploy reads them. $2: the file's name in a
+# message. need_reader must have run.
+read_with_hadeploy() {
+    { printf '\0'; cat; } >"$scratch/text"
+    in_reader "$scratch/text" "$HADEPLOY" "$1" 2>"$scratch/complaint" || die "$2: $(<"$scratch/complaint")"
+}
+
+# Fills `value_in_file` from the file that read_files has read last. $1: its name in a message, if it is not hawser.env.
+# shellcheck disable=SC2120
+read_values() {
+    local line
+    value_in_file=()
+    [ -s "$facts/env" ] || return 0 # so that a new installation asks its questions before it loads the images
+    need_reader
+    read_with_hadeploy values "${1:-${option[env_file]}}" <"$facts/env" >"$scratch/values"
+    while IFS= read -r line; do value_in_file[${line%%=*}]=${line#*=}; done <"$scratch/values"
+}
+
+# The value of $1 after read_values or a decision, or $2. What the caller's environment has comes before the file.
+setting() {
+    local value
+    value=$(sed -zn "s/^$1=//p" "$scratch/environment" | tr -d '\0')
+    printf '%s\n' "${value:-${value_in_file[$1]:-${2:-}}}"
 }
 
 # ---- the hadeploy of this release, whichever image is deployed ----
@@ -144,6 +167,7 @@ consult() {
             asking+=($!) keys+=("$text") words=()
             ;;
         set) export "${text?}" ;;
+        value) value_in_file[${text%%=*}]=${text#*=} ;;
         place) set_in[${text%%=*}]=${text#*=} ;;
         extra) extra[${text%%=*}]=${text#*=} ;;
         seen) seen[${text%%=*}]=${text#*=} ;;
@@ -185,7 +209,7 @@ decide() {
     need_reader
     rm -rf "$facts"/{answers,configs}
     mkdir -m 755 "$facts"/{answers,configs}
-    option[decision]=$1 set_in=() extra=()
+    option[decision]=$1 set_in=() extra=() value_in_file=()
     consult "$1" "$scratch/environment" "$facts" "${@:2}"
 }
 

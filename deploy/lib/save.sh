@@ -159,8 +159,8 @@ restore_file() {
     gone+="|HA_CLUSTER_ID|HA_DECLARATION|${FILE_VARIABLES// /|}"
     # An upgrade writes the image of its release into the file, and these release files may be of a later one.
     [ -z "${option[has_release]}" ] || of_release='/^HAWSER_DATABASE_IMAGE=hawser-database:[0-9.]*-pg[0-9]/d'
-    begin_draft < <(sed -e $'1s/^\xef\xbb\xbf//; s/\r$//' -e "$of_release" "$saved/hawser.env" |
-        grep -avE "^\s*(#|$)|^\s*(export\s+)?($gone)\s*=")
+    read_with_hadeploy text "the saved hawser.env" <"$saved/hawser.env" >"$scratch/saved.env"
+    begin_draft < <(sed -e "$of_release" "$scratch/saved.env" | grep -avE "^\s*(#|$)|^\s*(export\s+)?($gone)\s*=")
     # The file of a copy must never deploy the original.
     [ "$(peek STACK hawser)" = "$saved_stack" ] || replace_line STACK "$(peek STACK)"
     name_new_stack
@@ -178,7 +178,8 @@ restore_file() {
 # What was declared for one member goes to the machine that takes its place.
 with_new_addresses() {
     local old new
-    old=$(xargs -n 1 <"$saved/members") new=$({ peek PRIMARY_IP; peek REPLICAS_IP; } | tr , " " | xargs -n 1 | sort)
+    old=$(xargs -n 1 <"$saved/members")
+    new=$({ setting PRIMARY_IP; setting REPLICAS_IP; } | tr , " " | xargs -n 1 | sort)
     awk -v old="$(grep -vxF "$new" <<<"$old" | xargs)" -v new="$(grep -vxF "$old" <<<"$new" | xargs)" '
         BEGIN {n = split(old, from); split(new, to); for (i = 1; i <= n && i in to; i++) map[from[i] "]"] = to[i] "]"}
         /^\[/ && $2 in map {$2 = map[$2]}
@@ -194,10 +195,10 @@ refuse_masked_settings() {
 # Reads the stack's name and its receivers from the saved file alone, without the caller's variables.
 read_saved_stack() {
     local variable
-    saved_stack=$(cat "$saved/stack" 2>/dev/null) || saved_stack=$(value_in STACK <"$saved/hawser.env")
+    saved_stack=$(cat "$saved/stack" 2>/dev/null) || saved_stack=${value_in_file[STACK]:-}
     saved_stack=${saved_stack:-hawser}
     for variable in $RECEIVER_VARIABLES; do
-        echo "${saved_stack}_database $variable=$(value_in "$variable" <"$saved/hawser.env")"
+        echo "${saved_stack}_database $variable=${value_in_file[$variable]:-}"
     done >"$scratch/saved-receivers"
 }
 
@@ -205,13 +206,17 @@ read_saved_stack() {
 prepare_restore_from_file() {
     local from=${option[from]} folder=${option[env_directory]}/restored passphrase
     unpack "$from"
+    need_manager
+    # The saved file may name an image of an earlier release.
+    if has_own_file; then read_files; else read_files "$saved/hawser.env"; fi
+    need_reader
     read_files "$saved/hawser.env"
-    [ -n "$(peek HA_BACKUP)" ] || die "--from $from: the saved cluster had no backups (HA_BACKUP was not set), so" \
+    read_values "the saved hawser.env"
+    [ -n "$(setting HA_BACKUP)" ] || die "--from $from: the saved cluster had no backups (HA_BACKUP was not set), so" \
         "there is no data to restore"
-    option[from]=$(peek HA_BACKUP) option[saved_cluster]=$(<"$saved/cluster")
+    option[from]=$(setting HA_BACKUP) option[saved_cluster]=$(<"$saved/cluster")
     passphrase=$(passphrase_source)
     read_saved_stack
-    need_manager
     [ -d "$folder" ] || mkdir -m 700 "$folder"
     if has_own_file; then
         say "${option[env_file]} already exists, and is kept unchanged"
@@ -219,6 +224,7 @@ prepare_restore_from_file() {
         restore_file "$folder"
     fi
     read_files
+    read_values
     [[ -z $passphrase || $passphrase = "$(passphrase_source)" ]] ||
         warn "${option[env_file]} does not use the backups' passphrase from the saved file. If the backups cannot be" \
             "decrypted, rename ${option[env_file]}, and run this command again"
@@ -229,7 +235,7 @@ prepare_restore_from_file() {
     decide look
     restore_secrets
     decide secrets
-    [ -z "$(peek WITNESS_IPS)" ] || option[witness]=1
+    [ -z "$(setting WITNESS_IPS)" ] || option[witness]=1
 }
 
 # As early as the agents take them: until then the access rules are not in force.

@@ -72,7 +72,8 @@ def a_saved_file_is_restored_on_machines_with_other_addresses():
     with rotations.Swarm(has_secrets=False) as swarm:
         for name, text in {
                 "format": "1\n", "cluster": "00c0ffee\n", "members": "10.9.0.1 10.9.0.2\n",
-                "hawser.env": "STACK=shop\nPRIMARY_IP=10.9.0.1\nHA_BACKUP=/mnt\nHA_HBA_FILE=/a\n",
+                "hawser.env": "\ufeffPRIMARY_IP=10.9.0.1\r\nSTACK=shop\r\nHA_BACKUP=/mnt\r\n"
+                              "HA_HBA_FILE=/a\r\n",
                 "files/HA_HBA_FILE": "#\n", "secrets/shop_ha_secret.2": "x",
                 "labels/shop_ha_secret.2": "", "settings": "[tags 10.9.0.2]\n"}.items():
             swarm.write(f"saved/{name}", text)

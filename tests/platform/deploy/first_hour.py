@@ -1,7 +1,9 @@
 """What `init` and its neighbours decide without an engine. The suite packages runs them on one."""
+import base64
 import re
 
 import application
+import docker_model
 import shipped
 from stack_files import RIGHT, hawser_on_a_swarm, read
 
@@ -43,6 +45,35 @@ def init_refuses_other_answers_for_a_file_that_exists():
         yield said
 
 
+def init_reads_the_file_as_a_deployment_does():
+    """The value of a passphrase may begin with a #."""
+    text = f"\ufeffHA_BACKUP = '/mnt/a' # ours\r\n{RIGHT}PGBACKREST_REPO1_CIPHER_PASS=#a\r\n"
+    for saved, wanted in ((text, "is kept unchanged"), (text.encode("utf-16"), "line 1: UTF-16")):
+        said = hawser_on_a_swarm(saved, "init", "--backup", "/mnt/a", "--encrypt", "on")[1]
+        if wanted not in said:
+            yield said
+
+
+def init_reads_a_file_of_keys_as_people_save_it():
+    for encoding in "utf-8-sig", "utf-16", "utf-16-le":
+        with docker_model.Engine(3, has_secrets=False) as swarm:
+            swarm.answer_of_task = lambda service, _: (
+                ("failed", "exit (64)") if service["Spec"]["Name"].endswith("_machines") else None)
+            swarm.write("key", "the-id\r\n\r\nthe-key \r\n".encode(encoding))
+            done = swarm.run("init", "--backup", "s3://b/p", "--s3-endpoint", "s3.test",
+                             "--s3-region", "r", "--backup-key", swarm.dir / "key",
+                             "--notify", "none", "--env", swarm.dir / "env")
+            keys = {base64.b64decode(secret["Spec"]["Data"]) for secret in swarm.state["secrets"]
+                    if "_backup_" in secret["Spec"]["Name"]}
+            if encoding == "utf-8-sig":
+                is_right = done.returncode == 0 and keys == {b"the-id", b"the-key"}
+            else:
+                is_right = (done.returncode == 1 and "/key: line 1: UTF-16" in done.stderr
+                            and not keys and not (swarm.dir / "env").exists())
+            if not is_right:
+                yield f"{encoding}: {keys}: {done.stdout}{done.stderr}"
+
+
 def the_stack_has_the_bounds_of_the_file():
     text = RIGHT + "HAWSER_MEMORY=3g\nHAWSER_LOG_SIZE=100m\n"
     said = hawser_on_a_swarm(text, "check", "--print")[1]
@@ -79,6 +110,7 @@ def only_a_registrys_image_takes_the_login_along():
 
 
 CHECKS = (init_knows_the_lines_of_the_shipped_file, compose_has_the_starting_settings,
+          init_reads_the_file_as_a_deployment_does, init_reads_a_file_of_keys_as_people_save_it,
           an_application_gets_the_time_limits_of_the_manual,
           init_refuses_other_answers_for_a_file_that_exists, the_stack_has_the_bounds_of_the_file,
           a_network_with_the_members_addresses_is_named_with_its_cure,

@@ -78,7 +78,7 @@ tell(const char *text)
     struct record *r = malloc(sizeof *r);
 
     REQUIRE(r != NULL, "memory");
-    *r = (struct record){.text = text, .is_verdict = !names_contain("set place doing", word)};
+    *r = (struct record){.text = text, .is_verdict = !names_contain("set value place doing", word)};
     *records_tail = r;
     records_tail = &r->next;
     is_faulty |= names_contain("fault die", word);

@@ -52,6 +52,25 @@ about_unknown(const char *name)
                         like != NULL ? format("Did you mean %s? ", like) : "");
 }
 
+static void
+list_settable(void)
+{
+    size_t n;
+
+    for (const struct config_variable *v = config_variables(&n); n > 0; n--, v++) {
+        if (v->why_not == NULL) {
+            settable = format("%s %s", settable, v->name);
+        }
+    }
+}
+
+/* The stack's own variables have only the names of secrets. */
+static bool
+has_verbatim_value(const char *name)
+{
+    return envfile_is_verbatim(name) && !(names_contain(settable, name) && envfile_is_secret(name));
+}
+
 /* Whether the variable may be set for another program. */
 static bool
 is_extra(const char *name, const char *lists)
@@ -108,9 +127,7 @@ read_env(const char *path, struct envfile f, json_t *lines, json_t *extras)
 
     for (int rc; (rc = envfile_next(&f, &err)) != HA_ENOTFOUND;) {
         const bool is_ours = rc == HA_OK && names_contain(settable, f.name);
-        /* The stack's own variables have only the names of secrets. */
-        const bool is_verbatim =
-            rc == HA_OK && envfile_is_verbatim(f.name) && !(is_ours && envfile_is_secret(f.name));
+        const bool is_verbatim = rc == HA_OK && has_verbatim_value(f.name);
 
         /* No fault: 0.1.0 took it as it stands, and it may be meant for a command's shell. */
         if (rc == HA_OK && !is_verbatim && matches(f.value, "^([^'\"#][^#]*)?\\$[{A-Z]")) {
@@ -135,6 +152,9 @@ read_env(const char *path, struct envfile f, json_t *lines, json_t *extras)
                  env_get(f.name),
                  f.line,
                  path);
+        }
+        if (rc == HA_OK) {
+            TELL("value %s=%s", f.name, f.value);
         }
         if (is_ours && matches(f.name, "^HA_(SERVER|INITDB)_ENV$")) {
             lists = format("%s %s", lists, f.value);
@@ -167,18 +187,13 @@ read_files(char *env, size_t env_size, char *env_py, size_t env_py_size)
 {
     json_t *extras = json_object();
     json_t *lines = json_object();
-    size_t n;
 
     if (env_size > FILE_BYTES_MAX || env_py_size > FILE_BYTES_MAX) {
         TELL("die %s: the file is too large (the limit is 1 MB). Check that this is the right file",
              env_size > FILE_BYTES_MAX ? request.env_file : request.env_py);
         return extras;
     }
-    for (const struct config_variable *v = config_variables(&n); n > 0; n--, v++) {
-        if (v->why_not == NULL) {
-            settable = format("%s %s", settable, v->name);
-        }
-    }
+    list_settable();
     read_env(request.env_file, (struct envfile){.at = env, .end = env + env_size}, lines, extras);
     for (char **at = environ; *at != NULL; at++) {
         const char *entry = *at;
@@ -199,4 +214,20 @@ read_files(char *env, size_t env_size, char *env_py, size_t env_py_size)
         read_env_py(request.env_py, env_py, env_py_size, lines);
     }
     return extras;
+}
+
+void
+print_values(char *text)
+{
+    struct envfile f = {.at = text, .end = text + strlen(text)};
+
+    list_settable();
+    for (int rc; (rc = envfile_next(&f, NULL)) != HA_ENOTFOUND;) {
+        if (rc == HA_OK) {
+            const char *whole = format("%s", f.value);
+
+            rc = envfile_unquote(f.value, has_verbatim_value(f.name), NULL);
+            (void)printf("%s=%s\n", f.name, rc == HA_OK ? f.value : whole);
+        }
+    }
 }
