@@ -20,7 +20,9 @@ ELSEWHERE = re.compile(r"\w+_(FILE|DIR|IPS|SCRIPTS|HOOKS|NODE)$|VIP_|POSTGRES_HO
 # These exclude other examples, so they are tried apart.
 APART = ("STANDBY_OF", "HA_SOURCE_", "HA_RESTORE_")
 S3 = {"PGBACKREST_REPO1_S3_ENDPOINT": "s3.example.org", "PGBACKREST_REPO1_S3_REGION": "eu"}
-UNUSED = {("pgpool", "HA_PEER_PORT", "7420")}  # a gateway is no peer
+UNUSED = {("pgpool", "HA_PEER_PORT", "7420"),  # a gateway is no peer
+          ("pgpool", "PGPOOL_MAX_POOL", "4"), ("database", "HA_EVENTS", "all"),  # removed
+          ("database", "HA_LEGACY_SECRETS", "off"), ("witness", "HA_LEGACY_SECRETS", "off")}
 
 
 def assignments(text, before=" *"):
