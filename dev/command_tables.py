@@ -50,7 +50,6 @@ class Command:
     options: list[Option]
     example: str
     description: str
-    ignored: str = ""
 
     def usage(self) -> str:
         return f"hawser {self.name} {self.arguments}".strip()
@@ -88,10 +87,10 @@ def own_commands() -> Iterator[Command]:
         if macro == "GROUP":
             group = row[0]
         elif macro == "COMMAND":
-            _, name, arguments, summary, options, ignored, example, description = row
+            _, name, arguments, summary, options, example, description = row
             yield Command(group, name, arguments, summary,
                           [OWN_HELP.get((name, o), known[o]) for o in options.split()],
-                          example, description, re.sub(r"\b[a-z][\w-]*", r"--\g<0>", ignored))
+                          example, description)
 
 
 def as_hawser(text: str) -> str:
@@ -167,7 +166,6 @@ def tables() -> str:
                                 for name, children in PARENTS.items()}),
         mapping("USAGE", {c.name: c.arguments for c in OWN}),
         mapping("OPTIONS", {c.name: names(c.options) for c in OWN + PASSED}),
-        mapping("IGNORED", {c.name: c.ignored for c in OWN}),
         f"ALWAYS_ACCEPTED={shlex.quote(accepted)}\n",
         mapping("VALUE_OF", {option.name: option.value for option in OPTIONS.values()}),
         mapping("FIELD_OF", {f"--{row[2]}": row[1] for row in options}),

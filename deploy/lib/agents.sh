@@ -12,7 +12,7 @@ member_here() { docker ps -q -f "name=/${STACK}_database\\." -f "name=/${STACK}_
 
 agents_url() {
     local address url='' all
-    local scheme=http # which agents of level 1 speak, too
+    local scheme=http # an update also reads the status of agents that have no TLS
     [ "${HA_HTTP_TLS:-}" != required ] || scheme=https
     # A witness as well: who leads the agents knows why there is no primary, and that may be it.
     all="${PRIMARY_IP:-} ${REPLICAS_IP:-} ${WITNESS_IPS:-} ${READER_IPS:-} ${RUNNING_MEMBERS:-}"

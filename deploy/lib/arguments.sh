@@ -32,16 +32,10 @@ take_option() {
 # An option that a command does not use could make it do something other than what the user meant.
 check_option() {
     local command=${option[command]} other users=()
-    local ignored=${IGNORED[$command]}
-    [ -z "${option[new]}" ] || ignored='' # this changes the password, so the command is no longer harmless
     if contains "$1" "${CHOICES[@]}" && ! has_word "${VALUE_OF[$1]//|/ }" "${option[${FIELD_OF[$1]}]// /_}"; then
         die "$1 ${option[${FIELD_OF[$1]}]}: the value must be one of: ${VALUE_OF[$1]//|/, }"
     fi
     ! has_word "${OPTIONS[$command]} $ALWAYS_ACCEPTED" "$1" || return 0
-    if has_word "$ignored" "$1"; then
-        warn "$command ignores $1"
-        return
-    fi
     for other in "${COMMANDS[@]}"; do ! has_word "${OPTIONS[$other]}" "$1" || users+=("$other"); done
     printf -v other '%s, ' "${users[@]}"
     [[ $command != app\ * || $1 != --undo ]] ||
@@ -49,20 +43,15 @@ check_option() {
     refuse_words "nothing was changed, because $1 is only an option of ${other%, }"
 }
 
-# A file, an address or NAME=value is meant to be used. A plain word, such as the stack's name, may not be.
 check_arguments() {
-    local command=${option[command]} words usage required extra kind=WORD
+    local command=${option[command]} words usage required extra
     read -r -a words <<<"$command"
     read -r -a usage <<<"${USAGE[$command]%...}"
     read -r -a required <<<"${USAGE[$command]%%[.[]*}"
     [ ${#arguments[@]} -ge ${#required[@]} ] || refuse_words "usage: $command ${USAGE[$command]}"
     [ ${#arguments[@]} -gt ${#usage[@]} ] || return 0
     extra=${arguments[*]:${#usage[@]}}
-    [[ $extra = *[!\ ]* ]] || kind=EMPTY
-    [[ $extra != *[./=]* ]] || kind=PATH
-    has_word "${IGNORED[$command]}" "$kind" ||
-        refuse_words "$command does not take the argument '$extra' (see $(me help "${words[@]}")); nothing was changed"
-    [ "$kind" = EMPTY ] || warn "$command ignores the argument '$extra'"
+    refuse_words "$command does not take the argument '$extra' (see $(me help "${words[@]}")); nothing was changed"
 }
 
 # hactl gets the words after $1, the command, unchanged, except for the options that choose the stack, and --help.
@@ -84,8 +73,10 @@ read_for_hactl() {
 }
 
 # Fills `option` and `arguments`. For a verb of hactl, option[command] stays empty, and `of_hactl` has the words.
+# shellcheck disable=SC2034 # migration.sh reads `command_line`
 read_command_line() {
     local command='' given=() name n_words=0
+    command_line=("$@")
     [ "${1:-}" != __complete ] || { complete_words "${@:2}"; exit 0; }
     while [ $# -gt 0 ]; do
         if [[ ${#arguments[@]} -gt 0 && ${USAGE[${command:-help}]:-} = *... && $1 != --env?(-py) ]]; then

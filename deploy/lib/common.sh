@@ -45,6 +45,7 @@ declare -A option=([resolve]=always [lost]='not asked' [program]=${HAWSER_LAUNCH
     [image_of_database]=$RELEASE_DATABASE_IMAGE [image_of_pgpool]=$RELEASE_PGPOOL_IMAGE
     [image_of_pgbouncer]=$RELEASE_PGBOUNCER_IMAGE [image_of_haproxy]=haproxy:2.6)
 for key in "${FIELDS[@]}"; do option[$key]=${option[$key]:-}; done
+command_line=() # as it was typed
 arguments=() # the words after the command's name
 of_hactl=()  # the words that were typed for hactl, or for psql
 printf -v 'option[begun]' '%(%s)T' -1

@@ -58,14 +58,14 @@ check_restore() {
             "deployed"
 }
 
-# Earlier releases refuse here, so silence is no consent.
+# Silence is no consent. $1: the consequence; $2: the complete command that accepts it, if that is to be shown.
 demand_consent() {
-    local answer=''
+    local answer='' cure=${2:+run: $2}
     doing ''
     [ -z "${option[force]}" ] || return 0
-    [[ -t 0 && -t 2 ]] || die "$1. Nothing was changed. To continue, add --force"
+    [[ -t 0 && -t 2 ]] || die "$1. Nothing was changed. To continue, ${cure:-add --force}"
     read -r -t 300 -p "hawser: $1. Continue? [y/N] " answer || true
-    [[ $answer = [yY]* ]] || die "aborted; nothing was changed"
+    [[ $answer = [yY]* ]] || die "aborted; nothing was changed${cure:+. To continue without this question, $cure}"
 }
 
 # The declared settings, access rules and roles are in no backup. The file outlasts an interruption.

@@ -164,6 +164,10 @@ restore_file() {
     # The file of a copy must never deploy the original.
     [ "$(peek STACK hawser)" = "$saved_stack" ] || replace_line STACK "$(peek STACK)"
     name_new_stack
+    # These scripts deploy no image of a release before 0.5.0.
+    for variable in HAWSER_{DATABASE,PGPOOL,PGBOUNCER}_IMAGE; do
+        [[ $(peek "$variable") != ?(*/)hawser-*:0.[1-4].* ]] || replace_line "$variable" ''
+    done
     for variable in $FILE_VARIABLES; do
         [ -e "$saved/files/$variable" ] || continue
         [ -e "$folder/$variable" ] || cp -R --preserve=mode "$saved/files/$variable" "$folder/"

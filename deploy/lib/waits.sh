@@ -2,7 +2,7 @@
 # Part of deploy/hawser: the steps that wait for Swarm or for the cluster.
 #
 # `swarm` has lines under these keys: coming, lost, blocked, pending, warning, explains and job; and for each service
-# update.NAME, has_gone_back.NAME, starts.NAME, failure.NAME and log.NAME.
+# update.NAME, has_gone_back.NAME, starts.NAME, occupies.NAME, failure.NAME and log.NAME.
 # shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 

@@ -44,7 +44,8 @@ tell_plan(const struct deployment *d)
         TELL("complain hawser: the deployment changes\n  %s", sentences(p->changes, "\n  "));
     }
     if (p->restarts.n > 0) {
-        TELL("complain hawser: these services restart, one task at a time: %s",
+        TELL("complain hawser: these services restart%s: %s",
+             d->migrates ? "" : ", one task at a time",
              list_join(p->restarts, ", "));
     } else if (!d->needs_restart) {
         TELL("complain hawser: no task restarts");
@@ -57,8 +58,8 @@ tell_plan(const struct deployment *d)
     }
 }
 
-static void
-refuse_unless_forced(const char *danger, const char *remedy)
+void
+deploy_refuse_unless_forced(const char *danger, const char *remedy)
 {
     if (request.force) {
         TELL("warn %s", danger);
@@ -74,15 +75,17 @@ judge_plan(const struct deployment *d)
         list_has(d->plan.restarts, "database") || list_has(d->plan.restarts, "witness");
 
     if (d->swarm.tasks == NULL) {
-        refuse_unless_forced(
+        deploy_refuse_unless_forced(
             format("the state of the stack %s could not be read from Swarm, so a deployment might "
                    "stop writes or reduce the protection of your data. %s",
                    env_get("STACK"),
                    d->survey_failure),
             "Try again");
+    } else if (d->migrates) {
+        migration_judge(d);
     } else if (*d->plan.danger != '\0') {
-        refuse_unless_forced(d->plan.danger,
-                             "First start the missing member, or remove it from the cluster");
+        deploy_refuse_unless_forced(
+            d->plan.danger, "First start the missing member, or remove it from the cluster");
     } else if (stops_members && *picture_text(d->status, "cluster_id") == '\0') {
         /* This is no refusal, because the deployment may be what brings the cluster back. */
         TELL("warn no agent responds, so Hawser cannot check whether a restart is safe. The "
@@ -105,11 +108,12 @@ judge_switch(const struct deployment *d)
     if (request.decision != DECIDE_DEPLOY && request.decision != DECIDE_CHECK) {
         TELL("fault %s. First run: %s", danger, command_line("deploy --wait --force"));
     } else if (!request.has_grown) {
-        refuse_unless_forced(local_is_on(d) ? danger
-                                            : format("%s. Their database URLs then fail until you "
-                                                     "run `app add` again for each application",
-                                                     danger),
-                             "Choose a time with little traffic");
+        deploy_refuse_unless_forced(local_is_on(d)
+                                        ? danger
+                                        : format("%s. Their database URLs then fail until you "
+                                                 "run `app add` again for each application",
+                                                 danger),
+                                    "Choose a time with little traffic");
     }
 }
 
@@ -159,6 +163,7 @@ deploy_check(struct deployment *d)
     end_if_faulty();
     trials_of_variables(d);
     d->plan = plan_make(&d->swarm, stack_make(d));
+    migration_plan(d);
     rollback_check_level(d);
     end_if_faulty();
     await_earlier_update(d);
@@ -195,6 +200,9 @@ deploy_check(struct deployment *d)
     }
     if (*open_nodes != '\0' && list_has(d->plan.added, "firewall")) {
         STEP(demand_consent, format("Hawser's ports would be open on %s", open_nodes));
+    }
+    if (d->migrates) {
+        migration_demand_consent(d);
     }
     if ((*d->loss != '\0' || *weakenings != '\0') && !request.force) {
         STEP(confirm, *d->loss != '\0' ? "change the members" : "deploy");
@@ -289,16 +297,14 @@ static void
 bring_members_in(const struct deployment *d)
 {
     if (d->needs_restart) {
-        TELL("say note: the tasks restart one at a time to get the new member list, which can "
-             "interrupt writes briefly. A restart is needed because the cluster does not respond, "
-             "or its protocol version (level) is below 6 and too old to change members while "
-             "running");
+        TELL("say note: the cluster does not respond, so the tasks restart one at a time to get "
+             "the new member list, which can interrupt writes briefly");
         EACH_IN(name, split("database witness pgpool pgbouncer")) {
             if (service_of(d, name) != NULL) {
                 STEP(change_service, "update", "--force", of_stack(name));
             }
         }
-    } else {
+    } else if (!d->migrates) {
         replace_waiting_tasks(d, "database");
         replace_waiting_tasks(d, "witness");
     }
@@ -360,7 +366,8 @@ decide_deploy(struct deployment *d)
     deploy_stage(d);
     const json_t *growth = growth_propose(d);
 
-    if (request.command != CMD_UPGRADE) { /* which has --undo */
+    /* A major upgrade has --undo. */
+    if (request.command != CMD_UPGRADE && !d->migrates && !migration_is_begun(d)) {
         rollback_print_command(d);
     }
     if (list_has(d->plan.restarts, "database") && *d->swarm.head != '\0' && !request.force) {
@@ -373,17 +380,13 @@ decide_deploy(struct deployment *d)
     }
     STEP(keep_cluster, d->cluster_id, record_of(d, "cluster"));
     firewall_deploy(d);
-    /* Gateways and job prove themselves with secrets that the agents of level 1 do not know. */
-    if (service_of(d, "pgpool") != NULL && level_of(d, "pgpool") < 2) {
-        TELL("say the agents are updated first, then the gateways");
-        STEP(deploy_in_turn, list_join(agent_services(d), " "));
-    }
     if (local_is_switched(d)) {
         STEP(remove, "service", of_stack("pgpool"));
     }
     if (stack_reserved_memory(d) == 0 && is_ours(d, "memory")) {
         STEP(remove, "service", of_stack("memory"));
     }
+    migration_deploy(d);
     deploy_all(d);
     if (d->has_other_members) {
         bring_members_in(d);

@@ -58,7 +58,7 @@ struct deployment {
     json_t *all_services;
     json_t *containers; /* of the stack, on this node */
     json_t *secrets;    /* by name, with the labels hawser.app.of and hawser.app */
-    json_t *configs;    /* by name, with the label hawser.cluster, .rotation or .copy */
+    json_t *configs;    /* by name, with the label hawser.cluster, .rotation, .copy or the like */
     json_t *engine;     /* the node's ID and name, the Swarm's ID, and more */
     json_t *running;    /* the databases' variables, as their next task would get them */
     json_t *status;     /* of hactl; NULL if no agent has answered */
@@ -94,6 +94,7 @@ struct deployment {
     bool has_witness;
     bool has_other_members;
     bool needs_restart;
+    bool migrates; /* all members stop before the new image starts */
     bool restores;
     bool keeps_images;
     bool takes_any_primary;
@@ -116,7 +117,6 @@ json_t *variables_of(const json_t *service);
 const json_t *container_of(const struct deployment *d, const char *service);
 struct list agent_services(const struct deployment *d);
 bool stack_runs(const struct deployment *d);
-long level_of(const struct deployment *d, const char *service);
 bool is_ours(const struct deployment *d, const char *service);
 /* Whether the plan starts tasks of that service. */
 bool will_start(const struct deployment *d, const char *service);
@@ -184,6 +184,8 @@ void additions_check_roles(const struct deployment *d);
 void images_name(struct deployment *d);
 /* The image of these release files for that service. */
 const char *image_of_release(const char *kind);
+/* The images that the caller's environment has chosen, as they are typed before a command. */
+const char *images_overrides(void);
 /* The command that sends the images which this command has chosen. */
 const char *images_distribute_command(void);
 /* Fills image->had, without asking Docker. */
@@ -212,8 +214,6 @@ long long image_major(const char *name);
 bool image_has_both_versions(const char *name);
 void image_refuse_unfinished_upgrade(const struct image *image);
 const char *image_label(const json_t *image, const char *name);
-/* Whether the databases' image accepts HA_JOIN or HA_CLUSTER_ID. */
-bool image_knows(const struct deployment *d, const char *variable);
 
 /* ---- versions.c ---- */
 
@@ -227,8 +227,24 @@ void versions_name_left_behind(const struct deployment *d);
 /* Sends an image to the other nodes that SSH reaches, where it also gets the tag `pin`. */
 void distribute_send(const struct deployment *d, const char *name, const char *pin);
 
+/* ---- migration.c ---- */
+
+/* Whether an earlier command has begun a migration, and has not finished it. */
+bool migration_is_begun(const struct deployment *d);
+/* Sets d->migrates. Needs the plan. */
+void migration_plan(struct deployment *d);
+/* These two are for a deployment that migrates. */
+void migration_judge(const struct deployment *d);
+void migration_demand_consent(const struct deployment *d);
+/* The steps that remain until the new agents have a primary, if there are any. */
+void migration_deploy(const struct deployment *d);
+
 /* ---- rollback.c ---- */
 
+/* Refuses a database image of a release that needs a level below LEVEL_OLDEST_RUN. */
+void rollback_refuse_old_image(const struct deployment *d);
+/* Whether the service has such an image now. False if this manager cannot tell. */
+bool rollback_has_old_image(const struct deployment *d);
 /* Refuses a database image whose agent cannot read the cluster's state. Needs the plan. */
 void rollback_check_level(const struct deployment *d);
 /* Prints the command that deploys the current images again, and what it depends on. */
@@ -404,6 +420,8 @@ void prepare_deployment(struct deployment *d);
 
 /* ---- deploy.c ---- */
 
+/* Both texts are sentences without the full stop. */
+void deploy_refuse_unless_forced(const char *danger, const char *remedy);
 void deploy_check(struct deployment *d);
 /* If the script asks for the stack of one step, this writes it and ends the run. */
 void deploy_stage(const struct deployment *d);

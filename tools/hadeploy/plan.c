@@ -224,7 +224,7 @@ static bool
 may_cure(const struct service *s, const struct absence *a)
 {
     if (a->kind != ABSENCE_REJECTED && a->kind != ABSENCE_FAILS) {
-        return false;
+        return a->kind == ABSENCE_STOPPED;
     }
     if (!is_settled(s)) {
         return json_object_size(s->changed) > 0;

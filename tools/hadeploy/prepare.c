@@ -281,6 +281,8 @@ prepare_deployment(struct deployment *d)
     for (size_t i = 0; i < d->n_images; i++) {
         choose_image(d, &d->images[i]);
     }
+    await_answers();
+    rollback_refuse_old_image(d);
     if (d->keeps_images && same(request.resolve, "always")) {
         request.resolve = "changed";
     }

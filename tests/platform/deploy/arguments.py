@@ -17,20 +17,11 @@ def a_command_refuses_what_it_would_not_use():
                 ("deploy 192.0.2.12", "'192.0.2.12'"), ("deploy HA_SYNC=on", "'HA_SYNC=on'"),
                 ("secrets --from file", "--from"), ("deploy --undo", "--undo"),
                 ("update --undo", "--undo"), ("restore --latest --force --undo", "--undo"),
-                ("upgrade 18 --step", "--step")):
+                ("upgrade 18 --step", "--step"), ("deploy shop", "'shop'"),
+                ("deploy --print", "--print")):
             swarm.hawser(words, refusal)
         if swarm.state != before:
             yield "a refused command has changed the Swarm"
 
 
-def scripts_with_harmless_arguments_keep_working():
-    with rotations.deployed() as swarm:
-        for verb in "deployed", "check", "deploy", "secrets":
-            if "ignores the argument 'shop'" not in (said := swarm.hawser(f"{verb} shop")):
-                yield f"{verb} gives no warning: {said}"
-        # A script's empty variable in quotes becomes an empty argument.
-        if (done := swarm.run("check", "", "--env", swarm.dir / "env")).returncode != 0:
-            yield done.stderr
-
-
-CHECKS = (a_command_refuses_what_it_would_not_use, scripts_with_harmless_arguments_keep_working)
+CHECKS = (a_command_refuses_what_it_would_not_use,)

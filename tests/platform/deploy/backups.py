@@ -8,8 +8,6 @@ from wording import NO_RESTARTS
 import rotations
 
 IGNORED = {"drift": [{"code": "rule", "rule": 734, "what": "in any words"}]}
-IGNORED_BY_OLDER = {"drift": [{"what": "nothing was restored from HA_RESTORE_FROM, because this "
-                                       "cluster had data already"}]}
 RESTORED = {"restored": "backup", "leader": "192.0.2.11", "declaration": {"primary": "192.0.2.11"}}
 FAILS = {"members": [{"is_fresh": True, "rule": 390, "why": "initdb fails: restore: x"}]}
 
@@ -30,7 +28,6 @@ def a_repository_is_mounted_and_a_restore_needs_a_new_stack():
         swarm.hawser("restore --from /mnt/old --latest", "creates a new cluster")
         for status, refusal in ((IGNORED, "already contain data"),
                                 (FAILS, "initdb fails: restore: x"),
-                                (IGNORED_BY_OLDER, "already contain data"),
                                 ({"restore": {"failure": "y"}}, "Restore fails: y"),
                                 (RESTORED, None)):
             swarm.remove_stack()
@@ -72,7 +69,8 @@ def a_saved_file_is_restored_on_machines_with_other_addresses():
     with rotations.Swarm(has_secrets=False) as swarm:
         for name, text in {
                 "format": "1\n", "cluster": "00c0ffee\n", "members": "10.9.0.1 10.9.0.2\n",
-                "hawser.env": "STACK=shop\nPRIMARY_IP=10.9.0.1\nHA_BACKUP=/mnt\nHA_HBA_FILE=/a\n",
+                "hawser.env": "STACK=shop\nPRIMARY_IP=10.9.0.1\nHA_BACKUP=/mnt\nHA_HBA_FILE=/a\n"
+                              "HAWSER_DATABASE_IMAGE=example.org/hawser-database:0.4.0\n",
                 "files/HA_HBA_FILE": "#\n", "secrets/shop_ha_secret.2": "x",
                 "labels/shop_ha_secret.2": "", "settings": "[tags 10.9.0.2]\n"}.items():
             swarm.write(f"saved/{name}", text)

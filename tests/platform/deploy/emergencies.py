@@ -6,7 +6,7 @@ from stack_files import RIGHT, THERE, hawser_on_a_swarm
 
 TWO = "PRIMARY_IP=192.0.2.11\nREPLICAS_IP=192.0.2.12\n"
 THREE = "PRIMARY_IP=192.0.2.11\nREPLICAS_IP=192.0.2.12,192.0.2.13\n"
-CLUSTER = {"cluster_id": "c1", "declaration": {"primary": "192.0.2.11"}, "level": {"in_force": 6}}
+CLUSTER = {"cluster_id": "c1", "declaration": {"primary": "192.0.2.11"}, "level": {"in_force": 9}}
 
 
 def emergency_commands_run_with_an_outdated_file():
@@ -46,8 +46,7 @@ def a_success_prints_no_errors():
 
 
 def other_members_restart_tasks_only_where_the_agents_cannot_take_a_list():
-    for status, restarts, joins in ((CLUSTER, False, "on"), ({}, True, ""),
-                                    (CLUSTER | {"level": {"in_force": 5}}, True, "on")):
+    for status, restarts, joins in ((CLUSTER, False, "on"), ({}, True, "")):
         there = THERE | {"SETTINGS": TWO, "JSON": json.dumps(status)}
         got, said = hawser_on_a_swarm(THREE, "deploy", **there)
         if got != 0 or ("--force hawser_database" in said) != restarts:

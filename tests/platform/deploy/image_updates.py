@@ -124,11 +124,11 @@ def an_update_takes_the_variables_and_their_files_from_the_swarm():
 
 def an_update_goes_through_the_registry_of_the_file():
     with deployed() as swarm:
-        name = "example.org/a/hawser-database:0.4.0"
-        swarm.registry[name], swarm.level = swarm.add_image(name, version="0.4.0"), 8
+        name = "example.org/a/hawser-database:0.5.1"
+        swarm.registry[name] = swarm.add_image(name, version="0.5.1")
         swarm.write("env", f"{MEMBERS}export HAWSER_DATABASE_IMAGE = '{name}'\r\n")
         swarm.hawser("deploy")
-        for day, versions in (2, "0.4.0 -> 0.5.0"), (3, "0.5.0 -> 0.5.0"):
+        for day, versions in (2, "0.5.1 -> 0.5.0"), (3, "0.5.0 -> 0.5.0"):
             release_files(swarm, day)
             yield from says(swarm.hawser("update"), f"Hawser: {versions}")
             check(swarm.task()["Image"] == "example.org/a/hawser-database:0.5.0@" + swarm.find(

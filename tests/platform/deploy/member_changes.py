@@ -23,7 +23,7 @@ def listing(primary, *replicas):
 
 def stack_of(*numbers, silent=(), keeper=None, cluster_id="c1"):
     status = {
-        "cluster_id": cluster_id, "level": {"in_force": 7}, "declaration": {"sync": "on"},
+        "cluster_id": cluster_id, "level": {"in_force": 9}, "declaration": {"sync": "on"},
         "members": [{"name": f"n{n}", "address": f"192.0.2.1{n}", "kind": "database",
                      "is_fresh": n not in silent, "timeline": 1} for n in numbers],
         "drift": [{"name": f"n{n}", "address": f"192.0.2.1{n}", "is_diverged": True,

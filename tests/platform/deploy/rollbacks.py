@@ -22,16 +22,18 @@ def run_as_printed(swarm, line):
 
 def an_image_below_the_level_of_the_cluster_is_refused_before_any_task_stops():
     with deployed() as swarm:
-        for day, (version, level) in enumerate((("0.4.0", 8), ("0.3.2", 7), ("0.1.0", 5)), 2):
-            name, n_deployments = f"older:{day}", len(swarm.history)
-            image, swarm.level = swarm.add_image(name, day, version), level + 1
-            for words in "check", "deploy --wait --force":
-                swarm.hawser(words, f"level {level + 1}", HAWSER_DATABASE_IMAGE=name)
-            check(len(swarm.history) == n_deployments, f"{version} was deployed all the same")
+        n_deployments = len(swarm.history)
+        for day, (version, level, refusal) in enumerate((("0.5.0", 10, "level 10"),
+                                                         ("0.4.0", 9, "Hawser 0.4.0"),
+                                                         ("0.1.0", 9, "Hawser 0.1.0")), 2):
+            swarm.add_image(f"older:{day}", day, version)
             swarm.level = level
-            swarm.hawser("deploy", HAWSER_DATABASE_IMAGE=name)
-            if runs(swarm) is not image:
-                yield f"{version} is not deployed at level {level}"
+            for words in "check", "deploy --wait --force":
+                swarm.hawser(words, refusal, HAWSER_DATABASE_IMAGE=f"older:{day}")
+        swarm.status = {}
+        swarm.hawser("deploy --force", "Hawser 0.4.0", HAWSER_DATABASE_IMAGE="older:3")
+        if len(swarm.history) != n_deployments:
+            yield "an image was deployed all the same"
 
 
 def an_image_of_a_later_or_unknown_version_is_not_refused():
@@ -45,14 +47,12 @@ def an_image_of_a_later_or_unknown_version_is_not_refused():
 
 
 def a_rollback_is_printed_only_while_the_level_allows_it():
-    for level in 8, 9:
+    for level in 9, 10:
         with deployed() as swarm:
-            swarm.add_image("older", 2, "0.4.0")
-            swarm.level = 8
-            swarm.hawser("deploy", HAWSER_DATABASE_IMAGE="older")
+            swarm.add_image("newer", 2, "7.0.0")
             swarm.level = level
-            said = swarm.hawser("deploy")
-            if not bool(printed_rollback(said)) == (" level hold" in said) == (level == 8):
+            said = swarm.hawser("deploy", HAWSER_DATABASE_IMAGE="newer")
+            if bool(printed_rollback(said)) != (level == 9):
                 yield f"at level {level}: {said}"
 
 

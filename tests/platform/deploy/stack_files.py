@@ -367,16 +367,14 @@ def the_alerts_know_every_state_that_stays_bad():
 
 THERE = {"SERVICES": "hawser_database\nhawser_pgpool\n"}
 OF_ANOTHER_VERSION = (
-    ({}, 0, "everything is valid", "older deploy/hawser"),
+    ({}, 0, "everything is valid", "newer"),
     ({"LEVEL": "3"}, 1, "was deployed by a newer deploy/hawser (stack format 3,",
      "everything is valid"),
     ({"SILENT": "services$"}, 1, "The swarm does not have a leader", "is valid"),
     ({"SILENT": "services/"}, 1, "The swarm does not have a leader", "is valid"),
-    ({"LEVEL": ""}, 0,
-     "older deploy/hawser, and a deployment updates them: hawser_database hawser_pgpool\n",
-     "newer"),
+    ({"LEVEL": ""}, 0, "everything is valid", "newer"),
     ({"LEVEL": "", "ENV": RIGHT}, 1,
-     "which are not Hawser's: hawser_database hawser_pgpool. Nothing was", "older"),
+     "which are not Hawser's: hawser_database hawser_pgpool. Nothing was", "is valid"),
     ({"SERVICES": "hawser_database\nhawser_backup\n"}, 0,
      "hawser_backup is not in these stack files, and is left unchanged", "hawser_database is not"),
     ({"ENV": "HA_SYNC=on\nHA_OF_OLD=1\nHA_HBA_FILE=/x\nTZ=UTC\n"}, 0,

@@ -9,7 +9,7 @@ OF_FILES = ("env_py", "first_hour", "mistakes", "plans", "spellings", "stack_fil
 # Of these slow files, CI runs only so many checks, from the start of CHECKS. The rest are wide.
 N_IN_CI = {"app_secrets": 2, "encryption": 1, "gateway_services": 2, "growth": 1,
            "image_updates": 3, "installed_command": 3, "local_gateways": 1, "major_upgrades": 1,
-           "rollbacks": 3, "staging_copies": 0}
+           "migrations": 2, "rollbacks": 3, "staging_copies": 0}
 
 
 def in_their_tiers(module):

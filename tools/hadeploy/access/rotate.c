@@ -52,10 +52,8 @@ find_rotation(struct deployment *d)
         DIE("PCP_PASS_SECRET is the superuser's secret, so neither can be rotated. First set "
             "PCP_PASS_SECRET to a separate Docker secret, and deploy");
     }
-    if (level_of(d, "database") != STACK_LEVEL) {
-        DIE("the stack %s is not running, or was deployed by an older deploy/hawser. First run: %s",
-            env_get("STACK"),
-            command_line("deploy"));
+    if (!stack_runs(d)) {
+        DIE("the stack %s is not running. First run: %s", env_get("STACK"), command_line("deploy"));
     }
     if (r.is_begun && !same(request.name, begun[0])) {
         DIE("another rotation is in progress. Finish it first with: %s",

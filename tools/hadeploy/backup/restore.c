@@ -103,13 +103,11 @@ set_back(const struct deployment *d)
          list_join(services, " "));
 }
 
-/* An image before 0.5.0 cannot check a time. Its label is missing, or has no dot. */
 void
 decide_restore(struct deployment *d)
 {
     prepare_deployment(d);
     const bool needs_volume = !restore_is_under_way(d) && has_data(d);
-    const char *label = text_of(below(d->images[0].local, "Config.Labels"), "hawser.hadeploy");
     const bool is_running = env_is_set("HA_RESTORE_CLUSTER") &&
                             env_equals("HA_RESTORE_CLUSTER", status_cluster(d->status));
     const char *chosen = *request.cluster != '\0' ? "yes" : is_running ? "running" : "";
@@ -120,14 +118,7 @@ decide_restore(struct deployment *d)
     if (*picture_leader(d->status) != '\0' && env_equals("HA_RESTORE_FROM", env_get("HA_BACKUP"))) {
         STEP(archive_last_commits);
     }
-    if (strchr(label, '.') != NULL) {
-        STEP(check_restore, d->images[0].reference, chosen);
-    } else if (needs_volume) {
-        DIE("the stack %s already has data, and its image is too old to check the backup before "
-            "the cluster is stopped. Restore with another STACK name, or first run: %s",
-            env_get("STACK"),
-            command_line("update"));
-    }
+    STEP(check_restore, d->images[0].reference, chosen);
     STEP(find_inherited_receivers);
     if (needs_volume) {
         set_back(d);

@@ -199,13 +199,10 @@ add_members(const struct deployment *d, json_t *service, bool is_agent)
     add_live_variable(service, "PRIMARY_IP", d->tasks_primary);
     add_live_variable(service, "REPLICAS_IP", d->tasks_replicas);
     add_live_variable(service, "READER_IPS", env_get("READER_IPS"));
-    add_live_variable(service,
-                      "HA_CLUSTER_ID",
-                      image_knows(d, "HA_CLUSTER_ID") ? text_or(request.cluster_id, d->cluster_id)
-                                                      : "");
+    add_live_variable(service, "HA_CLUSTER_ID", text_or(request.cluster_id, d->cluster_id));
     if (is_agent) {
         add_live_variable(service, "WITNESS_IPS", env_get("WITNESS_IPS"));
-        add_live_variable(service, "HA_JOIN", image_knows(d, "HA_JOIN") ? d->only_joins : "");
+        add_live_variable(service, "HA_JOIN", d->only_joins);
     }
 }
 

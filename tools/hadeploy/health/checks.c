@@ -107,7 +107,6 @@ tell_unknown_variables(const struct deployment *d, const json_t *service, const 
 void
 check_stack_there(const struct deployment *d)
 {
-    struct list older = {0};
     json_t *files = NULL;
 
     for (const struct part *p = parts(); p->name != NULL; p++) {
@@ -128,14 +127,8 @@ check_stack_there(const struct deployment *d)
                  "action is needed",
                  whole);
         } else if (is_ours(d, name)) {
-            list_add(&older, level_of(d, name) == STACK_LEVEL ? "" : whole);
             tell_unknown_variables(d, service, in_files);
         }
-    }
-    if (older.n > 0) {
-        TELL("say note: these services were deployed by an older deploy/hawser, and a deployment "
-             "updates them: %s",
-             list_join(older, " "));
     }
 }
 

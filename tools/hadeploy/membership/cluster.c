@@ -3,7 +3,6 @@
  */
 #include <string.h>
 
-#include "base/level.h"
 #include "tools/hadeploy/deployment.h"
 
 /* The answer is 0 for nothing, 3 for data alone, and 4 for a member's state. */
@@ -184,7 +183,7 @@ plan_other_members(struct deployment *d)
     const char *loss = status_loss(d->status);
 
     d->has_other_members = true;
-    d->needs_restart = picture_int(d->status, "level.in_force") == 0;
+    d->needs_restart = *picture_text(d->status, "cluster_id") == '\0';
     d->loss = loss != NULL ? loss : loss_by_lists(d);
     /* New nodes may be a majority of the list, and would found a cluster of their own. */
     if (*picture_text(d->status, "cluster_id") != '\0' || is_declared(&d->swarm)) {
@@ -264,9 +263,11 @@ cluster_plan_primary(struct deployment *d)
 {
     const char *head = d->swarm.head;
     const char *refusal = status_refusal_of_number(d->status);
+    /* No agent answers while the members are stopped. */
+    const char *failover = text_or(picture_text(d->status, "declaration.failover"),
+                                   migration_is_begun(d) ? text_of(d->running, "HA_FAILOVER") : "");
 
-    d->takes_any_primary = same(picture_text(d->status, "declaration.failover"), "auto") &&
-                           !d->has_other_members &&
+    d->takes_any_primary = same(failover, "auto") && !d->has_other_members &&
                            same(text_of(d->running, "HA_FAILOVER"), env_or_preset("HA_FAILOVER")) &&
                            (env_equals("PRIMARY_IP", head) || is_primary_repeated(d));
     if (list_has(d->swarm.expelled, env_get("PRIMARY_IP")) &&

@@ -86,11 +86,6 @@ set_canonical_spellings(void)
                                 ? canonical_addresses(typed)
                                 : spelling_canonical(v->name, typed);
 
-        /* The scripts of earlier releases read these two by themselves, in MB or GB. */
-        if (names_contain("HAWSER_MEMORY HAWSER_LOG_SIZE", v->name) && bytes_of(typed) >= 1 << 20 &&
-            !matches(typed, "^[1-9][0-9]*[MmGg][Bb]$")) {
-            value = format("%lldMB", bytes_of(typed) >> 20);
-        }
         if (strcmp(value, typed) != 0) {
             env_export(v->name, format("%s", value));
         }

@@ -11,30 +11,10 @@
 #include "tools/hactl/output/progress.h"
 #include "tools/hadeploy/hadeploy.h"
 
-/* The addresses of one list of members that the other lacks. */
-static const char *
-lacking(const json_t *list, const json_t *other)
-{
-    const char *found = "";
-
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const char *address = picture_text(json_array_get(list, i), "address");
-        bool is_there = false;
-
-        for (size_t k = 0; k < json_array_size(other); k++) {
-            is_there |= strcmp(picture_text(json_array_get(other, k), "address"), address) == 0;
-        }
-        found = is_there ? found : format("%s %s", found, address);
-    }
-    return found;
-}
-
-/* The next step of a change of members. Agents before 0.3.0 do not name one. */
+/* The next step of a change of members. */
 static const char *
 changing(const json_t *status)
 {
-    const json_t *members = json_object_get(status, "members");
-    const json_t *declared = json_object_get(json_object_get(status, "declaration"), "members");
     const json_t *item;
     size_t i;
 
@@ -44,7 +24,7 @@ changing(const json_t *status)
             return format(" %s: %s", picture_text(item, "name"), picture_text(item, "what"));
         }
     }
-    return format("%s%s", lacking(declared, members), lacking(members, declared));
+    return "";
 }
 
 const char *

@@ -156,7 +156,8 @@ survey_ask(struct deployment *d)
     d->swarm.networks = ask_networks(d);
     d->containers = ask_json(d, "containers", QUESTION(ask_objects, "container", filter));
     d->secrets = ask_rows(d, "secret", ROW(LABEL("app.of") LABEL("app")));
-    d->configs = ask_rows(d, "config", ROW(LABEL("cluster") LABEL("rotation") LABEL("copy")));
+    d->configs = ask_rows(
+        d, "config", ROW(LABEL("cluster") LABEL("rotation") LABEL("copy") LABEL("migration")));
     d->engine = ask_json(d, "engine", QUESTION(ask_docker, "info", "--format", OF_ENGINE));
     const struct outcome client =
         ask("client", QUESTION(ask_docker, "version", "--format", "{{.Client.Version}}"));
@@ -289,7 +290,7 @@ record_of(const struct deployment *d, const char *config)
 {
     const json_t *row = json_object_get(d->configs, of_stack(config));
 
-    return format("%s%s%s", text_at(row, 1), text_at(row, 2), text_at(row, 3));
+    return format("%s%s%s%s", text_at(row, 1), text_at(row, 2), text_at(row, 3), text_at(row, 4));
 }
 
 /* What a manager says of itself may be 0.0.0.0, so its address is the one that the others know. */
@@ -380,12 +381,6 @@ volume_name(void)
     return env_get_or("HAWSER_VOLUME", of_stack("database"));
 }
 
-long
-level_of(const struct deployment *d, const char *service)
-{
-    return strtol(label_of(d, service, "hawser.stack"), NULL, 10);
-}
-
 /* Before services had the label, all but HAProxy's had a variable of Hawser's. */
 bool
 is_ours(const struct deployment *d, const char *service)
@@ -401,7 +396,7 @@ is_ours(const struct deployment *d, const char *service)
             return true;
         }
     }
-    return level_of(d, service) > 0;
+    return *label_of(d, service, "hawser.stack") != '\0';
 }
 
 bool

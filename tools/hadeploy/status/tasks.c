@@ -141,6 +141,17 @@ judge_place(const struct swarm *swarm, struct absence *a, const struct place *p)
     }
 }
 
+static bool
+is_stopped_for_update(const json_t *service)
+{
+    EACH(constraint, below(service, "Spec.TaskTemplate.Placement.Constraints")) {
+        if (json_is_string(constraint) && same(json_string_value(constraint), STOPPED_CONSTRAINT)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static struct absence
 judge_member(const struct swarm *swarm, const char *role, const char *address)
 {
@@ -167,6 +178,8 @@ judge_member(const struct swarm *swarm, const char *role, const char *address)
                   ABSENCE_HELD,
                   format("the node's label '%s' does not allow the task to run there", role),
                   format("docker node update --label-add %s=true %s", role, name));
+    } else if (is_stopped_for_update(swarm_service(swarm, role))) {
+        set_cause(&a, ABSENCE_STOPPED, "an unfinished update has stopped it", "Repeat the update.");
     } else {
         judge_place(swarm, &a, &p);
     }
@@ -285,9 +298,9 @@ tell_absences(const struct absence *all, size_t n)
         }
         TELL("swarm warning=Warning: %s%s%s",
              line,
-             *a->cure == '\0'          ? ""
-             : a->kind == ABSENCE_HELD ? "\n  What to do: "
-                                       : "\n  See ",
+             *a->cure == '\0'                                        ? ""
+             : a->kind == ABSENCE_HELD || a->kind == ABSENCE_STOPPED ? "\n  What to do: "
+                                                                     : "\n  See ",
              a->cure);
     }
 }

@@ -90,6 +90,21 @@ state_of_job(const struct swarm *swarm)
     return has_job_task(swarm, "ready preparing starting running") ? "running" : "failed";
 }
 
+/* On a node that is down, a task stays "running" for ever. */
+static void
+tell_occupied_nodes(const struct swarm *swarm, const json_t *service)
+{
+    EACH(task, swarm->tasks) {
+        const char *node = picture_text(task, "NodeID");
+
+        if (same(picture_text(task, "ServiceID"), picture_text(service, "ID")) &&
+            names_contain("starting running", picture_text(task, "Status.State")) &&
+            same(picture_text(swarm_find(swarm->nodes, "ID", node), "Status.State"), "ready")) {
+            TELL("swarm occupies.%s=%s", picture_text(service, "Spec.Name"), node);
+        }
+    }
+}
+
 void
 tell_updates(const struct swarm *swarm)
 {
@@ -98,6 +113,7 @@ tell_updates(const struct swarm *swarm)
         const char *name = picture_text(service, "Spec.Name");
 
         TELL("swarm update.%s=%s", name, state_of_update(swarm, service));
+        tell_occupied_nodes(swarm, service);
         if (same(picture_text(service, "UpdateStatus.State"), "rollback_completed")) {
             TELL("swarm has_gone_back.%s=1", name);
         }

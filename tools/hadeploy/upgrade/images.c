@@ -22,6 +22,12 @@ static const char *overrides =
     ""; /* `distribute` sends the right images only if it gets these too */
 
 const char *
+images_overrides(void)
+{
+    return overrides;
+}
+
+const char *
 images_distribute_command(void)
 {
     return format("%s%s distribute%s", overrides, request.program, request.options_of_distribute);
@@ -336,15 +342,6 @@ const char *
 image_label(const json_t *image, const char *name)
 {
     return text_of(below(image, "Config.Labels"), format("org.opencontainers.image.%s", name));
-}
-
-/* An agent refuses a variable that it does not know. */
-bool
-image_knows(const struct deployment *d, const char *variable)
-{
-    const char *too_old = same(variable, "HA_JOIN") ? "^0\\.1\\." : "^0\\.[1-3]\\.";
-
-    return !matches(image_label(d->images[0].local, "version"), too_old);
 }
 
 bool

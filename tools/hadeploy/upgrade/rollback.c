@@ -12,13 +12,13 @@
 
 #define UNKNOWN_LEVEL 0
 
-/* By level, the first release that supports it. 0.1.0 supports all levels up to its own. */
-static const char *const FIRST_RELEASES[] = {
-    [5] = "0.1.0", [6] = "0.2.0", [7] = "0.3.0", [8] = "0.4.0", [9] = "0.5.0"};
+/* By level, the first release that supports it. */
+static const char *const FIRST_RELEASES[] = {[9] = "0.5.0"};
 
 _Static_assert(HA_COUNT_OF(FIRST_RELEASES) == LEVEL_CURRENT + 1, "a new level needs its release");
 
-/* Unknown for an image without a version, and for a release that is newer than this program. */
+/* Unknown for an image without a version, and for a release that is newer than this program. The
+ * levels below LEVEL_OLDEST_RUN count as one. */
 static int64_t
 highest_level_of(const json_t *image)
 {
@@ -27,12 +27,12 @@ highest_level_of(const json_t *image)
     if (!matches(version, "^[0-9]+\\.[0-9]+\\.[0-9]+") || strverscmp(version, HAWSER_VERSION) > 0) {
         return UNKNOWN_LEVEL;
     }
-    for (int64_t level = LEVEL_CURRENT; FIRST_RELEASES[level] != NULL; level--) {
+    for (int64_t level = LEVEL_CURRENT; level >= LEVEL_OLDEST_RUN; level--) {
         if (strverscmp(version, FIRST_RELEASES[level]) >= 0) {
             return level;
         }
     }
-    return UNKNOWN_LEVEL;
+    return LEVEL_OLDEST_RUN - 1;
 }
 
 static int64_t
@@ -45,6 +45,23 @@ static bool
 is_below(const json_t *image, int64_t level)
 {
     return highest_level_of(image) != UNKNOWN_LEVEL && highest_level_of(image) < level;
+}
+
+void
+rollback_refuse_old_image(const struct deployment *d)
+{
+    const struct image *image = &d->images[0];
+
+    if (is_below(image->local, LEVEL_OLDEST_RUN)) {
+        DIE("%s=%s: this image has Hawser %s, but these scripts deploy only %s and later, so "
+            "nothing was changed. An updated cluster cannot be rolled back to that release. Use an "
+            "image that was built from this release. To update an old stack, run: %s",
+            image->variable,
+            image->name,
+            image_label(image->local, "version"),
+            FIRST_RELEASES[LEVEL_OLDEST_RUN],
+            command_line("update"));
+    }
 }
 
 void
@@ -105,6 +122,12 @@ inspect_former(const struct deployment *d, const struct image *image)
     return is_replaced(d, image) && *former != '\0'
                ? image_inspect(format("rollback.%s", image->kind), former)
                : NULL;
+}
+
+bool
+rollback_has_old_image(const struct deployment *d)
+{
+    return is_below(inspect_former(d, &d->images[0]), LEVEL_OLDEST_RUN);
 }
 
 /* Returns false after a note if the command cannot get the service's former image as it is. */
