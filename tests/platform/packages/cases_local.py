@@ -155,7 +155,7 @@ def applications_find_a_gateway_after_an_update_an_election_and_a_partition(run)
 
 def move_over(lab, reader, printed, note):
     cases_recipe.take_new_files(reader, "new")
-    reader.shell(cases_recipe.recipe(), seconds=1500)
+    reader.shell(cases_recipe.recipe_for_0_4(), seconds=1500)
     application, since = shop.Shop(reader, printed, lab.nodes[2]), time.monotonic()
     reader.open("A gateway on each machine", "docs/guide/upgrades.md")
     for line in reader.next_block("ini").splitlines():

@@ -139,7 +139,7 @@ def take_over(lab, reader):
     reader.shell("deploy/hawser app add notes", seconds=900)
     old = password_of(reader)
     cases_recipe.take_new_files(reader, "new")
-    reader.shell(cases_recipe.recipe(), seconds=1500)
+    reader.shell(cases_recipe.recipe_for_0_4(), seconds=1500)
     cases_recipe.work_without_ssh_and_prune(lab, reader)
     check(re.search(r"notes .* ok", reader.shell("deploy/hawser app list")), "it is not listed")
     reader.shell("deploy/hawser app password notes --new", seconds=900)

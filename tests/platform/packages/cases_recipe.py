@@ -3,6 +3,7 @@ import json
 import re
 import shutil
 import threading
+import time
 
 from harness import check, only_full, read
 from wording import NO_RESTARTS
@@ -12,7 +13,7 @@ import lab as labs
 import neighbours
 import pages
 
-LAST_RELEASE = "4d05eeec"
+LAST_RELEASE = "afe9f5b3"
 # The last release whose installations have two shared gateways, which keep copies of passwords.
 RELEASE_0_4 = "5979ed81"
 SERVICES = ("database", "pgpool")
@@ -41,16 +42,17 @@ def take_new_files(reader, name):
     labs.write_private(f"{reader.dir}/shell", "")
 
 
-def in_all_tasks(lab, line):
+def in_all_tasks(lab, line, n_gateways=3):
     said = [node.docker("exec", container, "sh", "-c", line).stdout.strip()
             for node in lab.nodes for service in SERVICES
             for container in node.docker("ps", "-qf", f"name=hawser_{service}").stdout.split()]
-    check(len(said) == 6, f"not three databases and three gateways: {said}")
+    check(len(said) == 3 + n_gateways, f"not three databases and {n_gateways} gateways: {said}")
     return set(said)
 
 
-def revisions(lab):
-    return in_all_tasks(lab, r"grep -oP 'revision \K.{8}' /usr/share/hawser/sbom.spdx.json")
+def revisions(lab, n_gateways=3):
+    return in_all_tasks(lab, r"grep -oP 'revision \K.{8}' /usr/share/hawser/sbom.spdx.json",
+                        n_gateways)
 
 
 def reign(reader):
@@ -61,10 +63,12 @@ def reign(reader):
 def roll(reader, app, note, command):
     """Under the application's writes. -> what the command has said"""
     written, is_over, before = [], threading.Event(), reign(reader)
+    times = [time.monotonic()]
 
     def work():
         while not is_over.wait(0.3):
             written.append(app.write())
+            times.extend([time.monotonic()] * bool(written[-1]))
     thread = threading.Thread(target=work)
     thread.start()
     try:
@@ -73,7 +77,9 @@ def roll(reader, app, note, command):
         is_over.set()
         thread.join()
     n_moves = reign(reader) - before
-    note(f"{command}: {n_moves} moves; {written.count(None)} of {len(written)} writes have failed")
+    gap = max((b - a for a, b in zip(times, times[1:])), default=0)
+    note(f"{command}: {n_moves} moves; {written.count(None)} of {len(written)} writes have failed; "
+         f"the longest gap was {gap:.0f} s")
     check(any(written) and app.titles() >= set(written) - {None}, "a commit is lost")
     # Swarm chooses the order. If it begins with the primary, no successor is updated yet.
     check(n_moves <= 2 and "switching over" not in said, f"{n_moves} moves: {said}")
@@ -84,15 +90,18 @@ def recipe():
     return pages.blocks("If the command is not found", pages.COMMAND)[0][1].strip()
 
 
+def recipe_for_0_4():
+    return f"{recipe()} --force"
+
+
 def update_and_go_back(lab, reader, app, note):
     take_new_files(reader, "new")
     said = roll(reader, app, note, recipe())
-    check(re.search(r"Hawser: 0\.5\.0 -> 0\.\d.*\n +PostgreSQL: 17\.\d+ -> 17\.", said), said)
+    check(re.search(r"Hawser: 0\.6\.0 -> 0\.\d.*\n +PostgreSQL: 17\.\d+ -> 17\.", said), said)
     check(re.search(r"pgBackRest: 2\.[\d.]+ -> 2\.", said), said)
     check(revisions(lab) == {read(f"{reader.dir}/REVISION")[:8]}, "a task runs the former image")
     check("secret pgpool_users" not in said and "config /run" not in said, "a file has changed")
     check(NO_RESTARTS in reader.shell("deploy/hawser deploy --wait"), "it is not settled")
-    reader.shell(f"{hour.IN_DATABASE}hactl level hold")
     roll(reader, app, note, re.search("rollback command: (.*)", said)[1])
     check(revisions(lab) == {LAST_RELEASE}, "a task runs the new image")
     roll(reader, app, note, recipe())
@@ -152,3 +161,38 @@ def a_stack_of_the_last_release_is_updated_taken_back_and_patched(run):
         patch_from_another_manager(lab, reader, app, run.note)
         expel_and_rotate(lab, reader)
     cases_release.on_engines(run, 3, follow, files=cases_release.earlier_release(LAST_RELEASE))
+
+
+def status(reader):
+    return json.loads(reader.shell(f"{hour.IN_DATABASE}hactl status --json || true"))
+
+
+def update_with_all_members_stopped(lab, reader, app, note):
+    take_new_files(reader, "new")
+    reign(reader)
+    before, tasks = status(reader), hour.tasks(lab.nodes[0], "database")
+    said = hour.refused(reader, recipe(), "cannot be rolled back")
+    note(said)
+    check(hour.tasks(lab.nodes[0], "database") == tasks, "a task was replaced without consent")
+    said = roll(reader, app, note, re.search("To continue, run: (.*)", said)[1])
+    note(said)
+    check("rollback command" not in said, said)
+    after = status(reader)
+    check((before["level"]["in_force"], after["level"]["in_force"]) == (8, 9), after["level"])
+    check(after["leader"] == before["leader"], f"the primary has moved to {after['leader']}")
+    check(not after["is_paused"] and app.write(), "the cluster is paused, or accepts no writes")
+    check(NO_RESTARTS in reader.shell("deploy/hawser deploy --wait"), "it is not settled")
+    hour.refused(reader, "HAWSER_DATABASE_IMAGE=hawser-database:0.4.0 deploy/hawser deploy --force",
+                 "cannot be rolled back")
+    check(revisions(lab, 2) == {read(f"{reader.dir}/REVISION")[:8]}, "a task runs the former image")
+
+
+@only_full
+def a_stack_of_release_0_4_is_updated_under_writes_and_loses_no_row(run):
+    def follow(lab, reader):
+        neighbours.load_image(lab)
+        install(lab, reader)
+        app = neighbours.Miniflux(lab, reader.shell("deploy/hawser app add shop 2>/dev/null"),
+                                  lab.nodes[2])
+        update_with_all_members_stopped(lab, reader, app, run.note)
+    cases_release.on_engines(run, 3, follow, files=cases_release.earlier_release(RELEASE_0_4))
