@@ -46,7 +46,8 @@ to, and firewall for the service that closes Hawser's ports.
 	Safely restart Hawser's agent and its PostgreSQL server. The command waits until the
 	cluster can run without this machine, restarts the agent, and waits until it is running
 	again. If you run it on several machines at the same time, they restart one at a time.
-	Nothing is restarted if *hawser-node check* fails.
+	Nothing is restarted if *hawser-node check* fails, or if the protocol version (level) of the
+	cluster is below 9. To upgrade such a cluster, you stop all members first.
 
 	When you upgrade the packages of Hawser or PostgreSQL, the systemd unit
 	_hawser-restart.service_ automatically performs this safe restart in the background.
