@@ -5,7 +5,8 @@ import shutil
 import subprocess
 
 from clusters import labs, no_two_primaries_and_none_lost, wait_settled
-from harness import ROOT, check, only_full, scenario
+from hadeploy_input import HADEPLOY, request
+from harness import check, only_full, scenario
 from members import members_by_hactl, redeploy, start_as_told, wait_members
 
 
@@ -20,11 +21,10 @@ def wait_status(lab, text):
     labs.wait_for(f"the status to say: {text}", lambda: text in said(), saw=said)
 
 
-def seen_by_deployment(lab, members):
-    """What deploy/hawser reads from the status when its file lists these members."""
-    given = f"HA_MEMBERS={' '.join(n.ip for n in members)}\0\0"
-    return subprocess.check_output([f"{ROOT}/build/tools/hadeploy/hadeploy", "status"], text=True,
-                                   input=given + lab.hactl("status", "--json").stdout)
+def seen_by_deployment(lab):
+    """What deploy/hawser reads from the status."""
+    given = request({}, {"status": lab.hactl("status", "--json").stdout.encode()})
+    return subprocess.check_output([HADEPLOY, "watch"], input=given).decode()
 
 
 @scenario
@@ -51,8 +51,6 @@ def one_member_grows_to_three_and_shrinks_to_one(run):
     wait_members(lab, [n1, n2, n3])
     check(n1.sql("TABLE kept") == "7", "n1 has founded another cluster")
 
-    seen = seen_by_deployment(lab, [n2, n3])
-    check(f"loss=Without {n1.name}, the number of copies of your data drops to 2" in seen, seen)
     said = members_by_hactl(lab, "remove", n1.name, "--wait")  # it runs on, and is asked first
     check("your data drops to 2" in said and "failover will not be possible" in said, said)
     last = n3 if primary is n2 else n2
@@ -99,7 +97,7 @@ def a_cluster_is_founded_without_its_primary_only_by_command(run):
         n.start()
     n2.wait_logged("rule=121")
     labs.wait_for("a deployment to see who answers without a cluster", lambda: [n2, n3] == [
-        n for n in lab.nodes if f"answers.{n.ip}=1" in seen_by_deployment(lab, [n2, n3])])
+        n for n in lab.nodes if f"answers.{n.ip}=1" in seen_by_deployment(lab)])
     done = lab.hactl("declare", n2.ip, "--wait")
     check(done.returncode == 0, done.stderr)
     lab.wait_primary(n2)

@@ -2,9 +2,8 @@
 import random
 import subprocess
 
-from harness import ROOT
+from hadeploy_input import HADEPLOY, request
 
-HADEPLOY = f"{ROOT}/build/tools/hadeploy/hadeploy"
 LIMIT = 1 << 20
 FIRST = "POSTGRES_PRIMARY_NODE = 'n1'\n"
 # What is repeated up to a size. Each has been, or could be, quadratic.
@@ -24,15 +23,15 @@ def filled(shape, size):
 
 
 def question(env_py, env=b""):
-    return b"env_file=hawser.env\0env_py=env.py\0env_size=%d\0\0%s\0%s" % (len(env), env, env_py)
+    return request({}, {"env": env, "env.py": env_py}, env_file="hawser.env", env_py="env.py")
 
 
 def read(env_py, env=b""):
     """Its records. A reader that is not linear ends at one of the two limits."""
-    done = subprocess.run(["prlimit", f"--data={96 << 20}", "--cpu=10", HADEPLOY, "files"],
+    done = subprocess.run(["prlimit", f"--data={96 << 20}", "--cpu=10", HADEPLOY, "look"],
                           input=question(env_py, env), capture_output=True, check=False)
     assert done.returncode == 0, (done.returncode, done.stderr, env_py[:300], env[:300])
-    return [x for x in done.stdout.decode("latin-1").split("\0") if not x.startswith("preset")]
+    return done.stdout.decode("latin-1").split("\0")
 
 
 def files_are_read_up_to_their_limit_and_refused_beyond():

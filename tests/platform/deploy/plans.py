@@ -3,6 +3,7 @@ import json
 import os
 import subprocess
 
+from hadeploy_input import HADEPLOY, request
 from harness import ROOT
 from stack_files import read
 
@@ -23,11 +24,10 @@ secrets: {key: {name: "${KEY:-s_key}"}}
 MOUNT = "services: {database: {volumes: [{type: bind, source: '/a$$b', target: /b}]}}"
 
 
-def hadeploy(verb, variables, *parts):
+def hadeploy(verb, variables, **parts):
     """-> the lines of each key; other records are under their word"""
-    text = "".join(f"{n}={v}\0" for n, v in variables.items()) + "\0" + "\0".join(parts)
-    done = subprocess.run([f"{ROOT}/build/tools/hadeploy/hadeploy", verb], input=text.encode(),
-                          capture_output=True, check=True)
+    given = request(variables, {name: text.encode() for name, text in parts.items()})
+    done = subprocess.run([HADEPLOY, verb], input=given, capture_output=True, check=True)
     found = {}
     for word, rest in (r.split(" ", 1) for r in done.stdout.decode().split("\0") if r):
         key, line = rest.split("=", 1) if word == "swarm" else (word, rest)
@@ -82,16 +82,21 @@ class Swarm:
         return self.history(i, "shutdown")
 
     def parts(self):
-        return map(json.dumps, (self.services, self.nodes, self.tasks))
+        return {"services": self.services, "nodes": self.nodes, "tasks": self.tasks}
 
-    def plan(self, *files, env=None, **variables):
+    def plan(self, *files, env=None, **given):
+        """Names in capitals are variables. -> the parts of the plan that are not empty"""
         more = {"environment": env or {}, "deploy": {"labels": {"hawser.REPLICAS_IP": self.others}}}
-        return hadeploy("plan", {"STACK": "s", "head": IPS[0], "answering": " ".join(IPS)}
-                        | variables, *self.parts(), STACK,
-                        json.dumps({"services": {"database": more}}), *files)
+        given = {"head": IPS[0], "answering": " ".join(IPS), **self.parts(), **given,
+                 "variables": {"STACK": "s"} | {n: v for n, v in given.items() if n.isupper()},
+                 "files": [STACK, json.dumps({"services": {"database": more}}), *files]}
+        said = subprocess.check_output([f"{ROOT}/build/tests/platform/deploy/print_plan"],
+                                       input=json.dumps(given), text=True)
+        return {name: value for name, value in json.loads(said).items() if value}
 
     def judged(self):
-        return hadeploy("tasks", {"STACK": "s"}, *self.parts())
+        return hadeploy("watch", {"STACK": "s"},
+                        **{name: json.dumps(value) for name, value in self.parts().items()})
 
 
 def rejecting(**more):
@@ -117,7 +122,7 @@ def the_plan_names_each_change_and_restarts_only_its_service():
         got = Swarm().plan(*files, **variables)
         if (got.get("restarts") != (wanted and ["database"]) or "pgpool" not in got["stays"]
                 or wanted not in got.get("change", [None]) or "weakening" in got
-                or got.get("mounts.database") != (["/a$b"] if files else None)):
+                or got["mounts"]["database"] != (["/a$b"] if files else [])):
             yield f"{wanted}: {got}"
 
 
@@ -127,10 +132,10 @@ def a_newer_digest_and_an_edited_stack_file_restart_too():
     spec["TaskTemplate"]["ContainerSpec"]["Image"] = "r/db:1@sha256:aa"
     for digest, wanted in ("aa", None), ("bb", ["database"]):
         got = swarm.plan(IMAGE="r/db:1", resolve="always",
-                         **{"digests.r/db:1": f"[r/db@sha256:{digest}]"})
+                         digests={"r/db:1": f"[r/db@sha256:{digest}]"})
         if got.get("restarts") != wanted:
             yield f"{digest}: {got}"
-    spec["Labels"]["hawser.form"] = got["overlay"][0].split('"')[1]
+    spec["Labels"]["hawser.form"] = got["form"]
     for more, wanted in ("replicas: 1", None), ("resources: {limits: {memory: 1G}}", ["database"]):
         got = swarm.plan("services: {database: {deploy: {%s}}}" % more, IMAGE="r/db:1")
         if got.get("restarts") != wanted:
@@ -164,16 +169,17 @@ def no_secret_is_shown_or_kept():
              "HAWSER_SECRETS": "APP_PASSWORD=app"}
 
     def read_back(text):
-        return hadeploy("files", {"env_size": len(text.encode())}, text, "")
+        return hadeploy("print_file", {}, env=text)
 
     text = "# s3cret\r\n" + "".join(
         f"{n}='{v}'\r\n" if "'" not in v else f"{n}={v}\r\n" for n, v in (secrets | plain).items())
-    kept = "\n".join(read_back(text)["kept"])
+    kept = "\n".join(read_back(text)["print"])
     got = read_back(kept)
     shown = Swarm().plan(env=secrets)
     if "s3cret" in kept + str(shown) or any(n not in kept or n not in str(shown) for n in secrets):
         yield f"{kept}: {shown}"
-    if {*got["set"], *got["extra"]} != {f"{n}={v}" for n, v in plain.items()} or "fault" in got:
+    values = {*got["set"], *got["extra"]} - {*read_back("")["set"]}
+    if values != {f"{n}={v}" for n, v in plain.items()} or "fault" in got:
         yield f"{kept} is read as {got['set']}, {got['extra']}, {got.get('fault')}"
 
 
@@ -200,7 +206,7 @@ def no_member_is_stopped_while_another_cannot_start():
             (Swarm().node(3, "Spec", Labels={"database": "false"}), change, "label 'database'"),
             (Swarm(), change | {"answering": " ".join(IPS[:2])}, "its agent does not respond")):
         got = swarm.plan(**variables).get("danger")
-        if bool(got) != bool(wanted) or (wanted and wanted not in got[0]):
+        if bool(got) != bool(wanted) or (wanted and wanted not in got):
             yield f"{wanted}, {variables}: {got}"
 
 
@@ -216,7 +222,7 @@ def swarm_goes_back_only_to_what_has_run():
             (Swarm(update="updating"), {"head": ""}, False, None),
             (Swarm(update="rollback_started"), {"HA_SYNC": "on"}, False, "awaits_rollback")):
         got = swarm.plan(**variables)
-        if (("rollback" in got["overlay"][0]) != goes_back
+        if (("database" in got.get("goes_back", ())) != goes_back
                 or [k for k in got if k.startswith("awaits")] != ([awaits] if awaits else [])):
             yield f"{swarm.services[0]['UpdateStatus']}, {variables}: {got}"
 

@@ -62,7 +62,7 @@ class Situation(docker_model.Engine):
             self.add_image(name)
         if "NEWEST" in given:
             self.state["images"] = []
-        self.add_image("former", version="0.1.0")
+        self.add_image("former")["Config"]["Labels"]["hawser.hadeploy"] = "0.5"
         if "SUBNET" in given:
             self.add_network(*given["SUBNET"].split())
         if "KEPT_ID" in given:

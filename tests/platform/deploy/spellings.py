@@ -6,9 +6,11 @@ import re
 import subprocess
 
 import gateway_services
+from hadeploy_input import HADEPLOY, request
 import harness
 from harness import ROOT
 import rotations
+from stack_files import hawser_on_a_swarm
 import variable_rows
 
 VALUES = {name: variable_rows.values(row) for name, row in variable_rows.rows().items()
@@ -25,17 +27,11 @@ def lines(variables):
     return "".join(f"{name}={value}\n" for name, value in variables.items())
 
 
-def hadeploy(verb, variables, files=""):
-    question = "".join(f"{name}={value}\0" for name, value in variables.items())
-    return subprocess.run([f"{ROOT}/build/tools/hadeploy/hadeploy", verb], check=True, text=True,
-                          input=f"{question}\0{files}", capture_output=True).stdout.split("\0")
-
-
 def outcome(variables, gateway="both", is_in_file=True):
     """The values that the script goes on with, and the refusals."""
     text, exported = (lines(variables), {}) if is_in_file else ("", variables)
-    records = hadeploy("files", {"env_file": "f", "env_size": len(text), "gateway": gateway,
-                                 **exported}, f"{text}\0")
+    given = request(exported, {"env": text.encode()}, env_file="f", gateway=gateway)
+    records = subprocess.check_output([HADEPLOY, "print_file"], input=given).decode().split("\0")
     return (exported | dict(r[4:].split("=", 1) for r in records if r.startswith("set ")),
             [r for r in records if r.startswith(("fault ", "die "))])
 
@@ -60,10 +56,9 @@ def addresses_and_labels_mean_what_they_mean_to_swarm():
     values, _ = outcome({"REPLICAS_IP": "FD00:0::2 fd00::3", "WITNESS_IPS": "fd00::4, fd00::5"})
     if (values["REPLICAS_IP"], values["WITNESS_IPS"]) != ("fd00::2,fd00::3", "fd00::4, fd00::5"):
         yield str(values)
-    records = hadeploy("members", {"POSTGRES_PRIMARY_NODE": "a",
-                                   "nodes": "a 192.0.2.1\nb 192.0.2.2 False\nc 192.0.2.3"})
-    if "set REPLICAS_IP=192.0.2.3" not in records:
-        yield f"database=False: {records}"
+    said = hawser_on_a_swarm("POSTGRES_PRIMARY_NODE=node1\n", LABELS="node2 database=False")[1]
+    if "replicas 192.0.2.13, " not in said:
+        yield f"database=False: {said}"
 
 
 def a_word_that_the_scripts_compare_is_in_the_table():

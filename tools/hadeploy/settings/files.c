@@ -180,7 +180,7 @@ read_files(char *env, size_t env_size, char *env_py, size_t env_py_size)
         }
     }
     read_env(request.env_file, (struct envfile){.at = env, .end = env + env_size}, lines, extras);
-    for (char **at = environ; *at != NULL; at++) {
+    for (char **at = environ; at != NULL && *at != NULL; at++) { /* NULL after clearenv() */
         const char *entry = *at;
         const char *name = format("%.*s", (int)strcspn(entry, "="), entry);
 
