@@ -173,7 +173,7 @@ def test_nobody_replaces_a_primary_that_still_runs_the_old_release(place, commit
 
 @pytest.mark.parametrize("commit", [BEFORE_LEVEL_9, release.FIRST])
 def test_a_damaged_state_is_refused_and_left_as_it_is(place, commit):
-    """Only the count of the agent's starts may grow, which is in the file `durable`."""
+    """A start is still counted in `durable`, and copies the record in `vote` to its second slot."""
     lab = found(place, commit)
     node = lab.nodes[0]
     cut_power_and_update(lab)
@@ -185,7 +185,7 @@ def test_a_damaged_state_is_refused_and_left_as_it_is(place, commit):
         for at in range(60, len(whole), 4096):  # `durable` has a copy in each block
             damaged[at] ^= 0xff
         path.write_bytes(damaged)
-        kept = {state / n: (state / n).read_bytes() for n in (name, "log", "vote", "state")}
+        kept = {state / n: (state / n).read_bytes() for n in (name, "log", "state")}
 
         agent = node.start()
         assert labs.ends(agent, 30) and agent.returncode != 0
