@@ -69,7 +69,11 @@ step(struct agent *agent, const struct event *event)
     agent_diverged_follow(agent);
     agent_slots_lost_follow(agent);
     agent_follow_standbys(agent);
-    agent_migration_follow(agent);
+    const struct event *request = agent_migration_follow(agent);
+
+    if (request != NULL) {
+        enqueue(agent, request);
+    }
     beat_follow(agent);
     api_figures_observe(&agent->figures, &agent->core, &e, &agent->effects);
     agent->run_effects(agent, &agent->effects);

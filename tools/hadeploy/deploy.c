@@ -58,16 +58,6 @@ tell_plan(const struct deployment *d)
     }
 }
 
-void
-deploy_refuse_unless_forced(const char *danger, const char *remedy)
-{
-    if (request.force) {
-        TELL("warn %s", danger);
-    } else {
-        TELL("fault %s. %s. To accept this risk and continue, add --force", danger, remedy);
-    }
-}
-
 static void
 judge_plan(const struct deployment *d)
 {
@@ -75,7 +65,7 @@ judge_plan(const struct deployment *d)
         list_has(d->plan.restarts, "database") || list_has(d->plan.restarts, "witness");
 
     if (d->swarm.tasks == NULL) {
-        deploy_refuse_unless_forced(
+        refuse_unless_forced(
             format("the state of the stack %s could not be read from Swarm, so a deployment might "
                    "stop writes or reduce the protection of your data. %s",
                    env_get("STACK"),
@@ -84,8 +74,8 @@ judge_plan(const struct deployment *d)
     } else if (d->migrates) {
         migration_judge(d);
     } else if (*d->plan.danger != '\0') {
-        deploy_refuse_unless_forced(
-            d->plan.danger, "First start the missing member, or remove it from the cluster");
+        refuse_unless_forced(d->plan.danger,
+                             "First start the missing member, or remove it from the cluster");
     } else if (stops_members && *picture_text(d->status, "cluster_id") == '\0') {
         /* This is no refusal, because the deployment may be what brings the cluster back. */
         TELL("warn no agent responds, so Hawser cannot check whether a restart is safe. The "
@@ -108,12 +98,11 @@ judge_switch(const struct deployment *d)
     if (request.decision != DECIDE_DEPLOY && request.decision != DECIDE_CHECK) {
         TELL("fault %s. First run: %s", danger, command_line("deploy --wait --force"));
     } else if (!request.has_grown) {
-        deploy_refuse_unless_forced(local_is_on(d)
-                                        ? danger
-                                        : format("%s. Their database URLs then fail until you "
-                                                 "run `app add` again for each application",
-                                                 danger),
-                                    "Choose a time with little traffic");
+        refuse_unless_forced(local_is_on(d) ? danger
+                                            : format("%s. Their database URLs then fail until you "
+                                                     "run `app add` again for each application",
+                                                     danger),
+                             "Choose a time with little traffic");
     }
 }
 

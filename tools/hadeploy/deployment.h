@@ -420,8 +420,6 @@ void prepare_deployment(struct deployment *d);
 
 /* ---- deploy.c ---- */
 
-/* Both texts are sentences without the full stop. */
-void deploy_refuse_unless_forced(const char *danger, const char *remedy);
 void deploy_check(struct deployment *d);
 /* If the script asks for the stack of one step, this writes it and ends the run. */
 void deploy_stage(const struct deployment *d);

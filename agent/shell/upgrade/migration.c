@@ -19,6 +19,7 @@ static const struct document_entry KEEP_SLOTS = {
 static struct {
     bool is_pending;
     struct mono at;
+    struct event event;
     struct command command;
     struct document candidate;
 } proposal;
@@ -33,8 +34,8 @@ is_done(const struct agent *agent)
 }
 
 /* If the document is full, nothing is proposed, and the slots stay protected. */
-static void
-propose(struct agent *agent)
+static const struct event *
+make_proposal(const struct agent *agent)
 {
     struct document *doc = &proposal.candidate;
     struct command *c = &proposal.command;
@@ -45,7 +46,7 @@ propose(struct agent *agent)
     if (document_set(doc, &DONE, &err) != HA_OK ||
         (!postgres_has_slot_choice(agent->postgres) &&
          document_set(doc, &KEEP_SLOTS, &err) != HA_OK)) {
-        return;
+        return NULL;
     }
     *c = (struct command){.type = COMMAND_DOCUMENT};
     c->document.replaces = doc->version;
@@ -55,26 +56,25 @@ propose(struct agent *agent)
     (void)snprintf(c->document.who, sizeof c->document.who, "agent");
     (void)snprintf(c->document.note, sizeof c->document.note, "keep the behavior of 0.3.0");
     proposal.is_pending = true;
-    agent_event(
-        agent,
-        &(struct event){
-            .type = EVENT_REQUEST,
-            .request = {.type = REQUEST_DOCUMENT, .token = AGENT_TOKEN_MIGRATION, .command = c}});
+    proposal.event = (struct event){
+        .type = EVENT_REQUEST,
+        .request = {.type = REQUEST_DOCUMENT, .token = AGENT_TOKEN_MIGRATION, .command = c}};
+    return &proposal.event;
 }
 
-void
+const struct event *
 agent_migration_follow(struct agent *agent)
 {
     const struct core *core = &agent->core;
 
     if (agent->postgres == NULL) {
-        return;
+        return NULL;
     }
     postgres_settle_slots(agent->postgres, is_done(agent));
-    if (!is_done(agent) && core_has_lease(core) && core->pg.run == PG_RUN_UP &&
-        !proposal.is_pending && mono_sub(core->now, proposal.at) >= RETRY_MS) {
-        propose(agent);
-    }
+    const bool is_due = !is_done(agent) && core_has_lease(core) && core->pg.run == PG_RUN_UP &&
+                        !proposal.is_pending && mono_sub(core->now, proposal.at) >= RETRY_MS;
+
+    return is_due ? make_proposal(agent) : NULL;
 }
 
 void

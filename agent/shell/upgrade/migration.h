@@ -9,9 +9,11 @@
 #define HA_SHELL_MIGRATION_H
 
 struct agent;
+struct event;
 
-/* After each step, and before its effects start a server. */
-void agent_migration_follow(struct agent *agent);
+/* After each step, and before its effects start a server. Returns the request for the core's next
+ * step, or NULL. */
+const struct event *agent_migration_follow(struct agent *agent);
 
 /* EFFECT_REPLY with AGENT_TOKEN_MIGRATION. */
 void agent_migration_on_proposed(void);

@@ -125,11 +125,11 @@ migration_judge(const struct deployment *d)
          "briefly, and you cannot roll back this update",
          LEVEL_OLDEST_RUN);
     if (!has_primary(d) || *picture_text(d->status, "raft.leader") == '\0') {
-        deploy_refuse_unless_forced(
+        refuse_unless_forced(
             "the cluster has no primary or no majority, so the update might not finish",
             "First repair the cluster with the deploy directory of its current release");
     } else if (*missing_members(d) != '\0') {
-        deploy_refuse_unless_forced(
+        refuse_unless_forced(
             format("%s. The update might not finish without every member", missing_members(d)),
             "First start the missing member, or remove it from the cluster");
     }
