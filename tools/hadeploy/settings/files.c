@@ -166,7 +166,7 @@ read_env(const char *path, struct envfile f, json_t *lines, json_t *extras)
                  f.line,
                  path);
         }
-        if (rc == HA_OK) {
+        if (is_ours || (rc == HA_OK && matches(f.name, "^PGBACKREST_"))) {
             TELL("value %s=%s", f.name, f.value);
         }
         if (is_ours && matches(f.name, "^HA_(SERVER|INITDB)_ENV$")) {
