@@ -359,9 +359,8 @@ def the_alerts_know_every_state_that_stays_bad():
         if f"# TYPE {metric} " not in read("tests/golden/metrics_primary.txt"):
             yield f"{metric}: no agent has that metric"
     told = names(alerts, r"hawser_rule == (\d+)")
-    for rule in sorted({"148", "149", "150", "151", "379", "324", "329", "332", "333", "334",
-                        "318", "340", "341", "342", "346", "373", "377", "388", "661", "662",
-                        "663", "690", "787"} ^ told):
+    for rule in sorted({"148", "149", "150", "151", "379", "324", "329", "340", "341", "342", "346",
+                        "373", "377", "388"} ^ told):
         yield f"rule {rule}: no alert, or one without need"
 
 

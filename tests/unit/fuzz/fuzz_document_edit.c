@@ -16,7 +16,7 @@
 static void
 post(const char *body, size_t len)
 {
-    static const struct state state = {.cluster_id = 1, .level = LEVEL_DOCUMENT};
+    static const struct state state = {.cluster_id = 1, .level = LEVEL_CURRENT};
     static const char ENTRIES[] = "\0all\0a\0b\0\1all\0\0line";
     static struct document_store store;
     static struct api_edit edit;
