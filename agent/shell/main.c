@@ -490,9 +490,10 @@ run(struct agent *agent)
     if (agent->postgres != NULL) {
         struct event e = {.type = EVENT_UPGRADE, .upgrade.disk = pg_upgrade_disk(agent->postgres)};
 
+        /* The first event starts Raft. If its log is damaged, that closes agent->postgres. */
+        postgres_get_facts(agent->postgres, &facts);
         agent_event(agent, &e); /* before anything can be started */
         e.type = EVENT_PG_FACTS;
-        postgres_get_facts(agent->postgres, &facts);
         e.pg = facts;
         agent_event(agent, &e);
     } else {

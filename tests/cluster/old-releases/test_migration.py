@@ -187,9 +187,9 @@ def test_a_damaged_state_is_refused_and_left_as_it_is(place, commit):
         path.write_bytes(damaged)
         kept = {state / n: (state / n).read_bytes() for n in (name, "log", "state")}
 
-        agent = node.start()
-        assert labs.ends(agent, 30) and agent.returncode != 0
-        assert f"/{name}" in node.log_text().splitlines()[-1]
+        said, agent = len(node.log_text()), node.start()
+        assert labs.ends(agent, 30) and agent.returncode == 1
+        assert f"state/{name}" in node.log_text()[said:]
         assert kept == {path: path.read_bytes() for path in kept}
         path.write_bytes(whole)
     lab.start()
