@@ -84,6 +84,16 @@ tell(const char *text)
     is_faulty |= names_contain("fault die", word);
 }
 
+void
+refuse_unless_forced(const char *danger, const char *remedy)
+{
+    if (request.force) {
+        TELL("warn %s", danger);
+    } else {
+        TELL("fault %s. %s. To accept this risk and continue, add --force", danger, remedy);
+    }
+}
+
 bool
 may_tell(bool is_fault)
 {

@@ -103,13 +103,3 @@ wants_pgbouncer(void)
 {
     return request.gateway == USE_PGBOUNCER || request.gateway == USE_BOTH;
 }
-
-void
-refuse_unless_forced(const char *danger, const char *remedy)
-{
-    if (request.force) {
-        TELL("warn %s", danger);
-    } else {
-        TELL("fault %s. %s. To accept this risk and continue, add --force", danger, remedy);
-    }
-}
