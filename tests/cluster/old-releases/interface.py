@@ -38,8 +38,18 @@ COMMANDS = ("leader", "status", "gateway", "--help", "--version", "no-such-verb"
 COMMANDS_WITHOUT_STANDBYS = ("leader", "status", "doctor")
 
 
+# Of the release's interface. CHANGELOG.md has the upgrade step for each.
+REMOVED = {"GATEWAY_USERS", "HA_EVENTS", "HA_LEGACY_SECRETS", "PGPOOL_MAX_POOL",
+           ".import_keeps_sizes", "hawser_fresh_read_warnings_total",
+           "hawser_lease_left_milliseconds", "hawser_log_lost"}
+
+
+def still_promised(lines):
+    return {line for line in lines if not REMOVED & set(line.split())}
+
+
 def recorded(*kinds):
-    return {line for line in RECORDED.read_text().splitlines() if line.split()[0] in kinds}
+    return still_promised(x for x in RECORDED.read_text().splitlines() if x.split()[0] in kinds)
 
 
 # ---- without a cluster ----

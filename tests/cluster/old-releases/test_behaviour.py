@@ -18,6 +18,7 @@ SETTINGS = "SELECT name, setting FROM pg_settings WHERE name !~ '^(ha_fence|haws
 # CHANGELOG.md announces each.
 ANNOUNCED = {"max_slot_wal_keep_size", "max_standby_streaming_delay", "max_standby_archive_delay"}
 ANNOUNCED |= {"authentication_timeout"}  # a longer limit refuses nobody who got in before
+ANNOUNCED |= {"tcp_keepalives_idle", "tcp_keepalives_interval", "tcp_keepalives_count"}
 ANNOUNCED_FOR_PRIMARY = {"wal_receiver_timeout", "wal_retrieve_retry_interval"}
 SESSIONS = 2
 

@@ -86,7 +86,8 @@ def test_the_list_is_that_of_the_release(place, pytestconfig):
     if pytestconfig.option.record:
         record(place, checkout)
     else:
-        assert interface.recorded(*OF_PROGRAMS) == interface.of_programs(checkout)
+        assert interface.recorded(*OF_PROGRAMS) == interface.still_promised(
+            interface.of_programs(checkout))
         check_cluster(place, checkout)
 
 
