@@ -207,7 +207,8 @@ def the_image_has_all_that_the_scripts_need_and_no_settings():
     left_out = {"hawser.env", "compose.yml", "monitoring.yml", "prometheus.yml", "alerts.yml",
                 "grafana.json"}
     patterns = re.findall("^!deploy/(.*)", harness.read(f"{ROOT}/.dockerignore"), re.M)
-    for name in set(os.listdir(f"{ROOT}/deploy")) - {"haproxy.rendered.cfg"}:
+    parts = {f"lib/{name}" for name in os.listdir(f"{ROOT}/deploy/lib")}
+    for name in (set(os.listdir(f"{ROOT}/deploy")) | parts) - {"haproxy.rendered.cfg", "lib"}:
         if any(fnmatch.fnmatch(name, pattern) for pattern in patterns) == (name in left_out):
             yield f".dockerignore is wrong for deploy/{name}"
 
