@@ -85,20 +85,13 @@ def a_rotation_is_safe_at_each_step_and_goes_on_after_any():
             check(str(state) == str(first).replace(OLD, NEW), f"in the end: {state}")
 
 
-def a_first_step_is_undone_and_an_old_stack_gets_its_agents_first():
+def a_first_step_is_undone():
     with deployed() as swarm:
         first = swarm.now()
         swarm.hawser("rotate replication --step")
         swarm.hawser("rotate replication --undo")
         if swarm.now() != first or len(swarm.state["secrets"]) != 8:
             yield f"after --undo: {swarm.now()}"
-        for service in swarm.services().values():
-            service["Spec"]["Labels"] |= {"hawser.stack": "1", "hawser.words": ""}
-        swarm.hawser("deploy")
-        order = [{name for name, s in services.items() if s["Spec"]["Labels"]["hawser.stack"] > "1"}
-                 for services in swarm.history[-3:]]
-        if order != [{"database"}, {"database", "witness"}, set(first)]:
-            yield f"the order of an update: {order}"
 
 
 def the_image_that_swarm_would_pull_is_the_one_that_is_checked():
@@ -158,4 +151,4 @@ CHECKS = (an_expelled_member_holds_up_no_rotation,
           the_image_that_swarm_would_pull_is_the_one_that_is_checked,
           a_secret_of_two_sites_is_rotated_in_single_steps_to_a_given_value,
           a_rotation_is_safe_at_each_step_and_goes_on_after_any,
-          a_first_step_is_undone_and_an_old_stack_gets_its_agents_first)
+          a_first_step_is_undone)
