@@ -64,7 +64,7 @@ RUN /tmp/container/install-database && rm -r /tmp/container
 FROM scratch AS database
 COPY --from=database-packages / /
 ARG BASE
-ARG VERSION=0.6.0
+ARG VERSION=0.7.0
 ARG REVISION=unknown
 # The locale and the directories are those of the official image; but the volume is root's and
 # sticky, so that PostgreSQL's user cannot move the agent's state away. A tmpfs on /run/postgresql
@@ -120,7 +120,7 @@ RUN /tmp/container/install-gateway pgpool2 && rm -r /tmp/container
 FROM scratch AS pgpool
 COPY --from=pgpool-packages / /
 ARG BASE
-ARG VERSION=0.6.0
+ARG VERSION=0.7.0
 ARG REVISION=unknown
 COPY --from=build /out/usr/sbin/hapool /usr/sbin/
 COPY --from=build /out/usr/lib/hawser/pgpool_tls.so /usr/lib/hawser/
@@ -151,7 +151,7 @@ RUN /tmp/container/install-gateway pgbouncer && rm -r /tmp/container
 FROM scratch AS pgbouncer
 COPY --from=pgbouncer-packages / /
 ARG BASE
-ARG VERSION=0.6.0
+ARG VERSION=0.7.0
 ARG REVISION=unknown
 COPY --from=build /out/usr/sbin/hapool /usr/sbin/
 COPY --from=build /out/usr/lib/hawser/pgbouncer_cancel.so /usr/lib/hawser/
