@@ -42,7 +42,7 @@ services:
       HA_SERVER_ENV: ${HA_SERVER_ENV:-}
       HA_LOCAL_AUTH: ${HA_LOCAL_AUTH:-}
       HA_POSTGRES_LOG: ${HA_POSTGRES_LOG:-}
-      HA_FAILOVER: ${HA_FAILOVER:-declared}
+      HA_FAILOVER: ${HA_FAILOVER:-}
       HA_LEASE_MS: ${HA_LEASE_MS:-2000}
       HA_SHORT_LEASE_MS: ${HA_SHORT_LEASE_MS:-}
       HA_MAX_LAG: ${HA_MAX_LAG:-16MB}
@@ -72,7 +72,7 @@ services:
       HA_SLOT_TTL: ${HA_SLOT_TTL:-}
       HA_BOOT_GRACE_MS: ${HA_BOOT_GRACE_MS:-}
       HA_LEVEL_PAUSE_MS: ${HA_LEVEL_PAUSE_MS:-}
-      HA_SYNC: ${HA_SYNC:-off}
+      HA_SYNC: ${HA_SYNC:-}
       HA_SYNC_COUNT: ${HA_SYNC_COUNT:-}
       HA_CLUSTER_SECRET_FILE: /run/secrets/ha_secret
       HA_OBSERVER_SECRET_FILE: /run/secrets/observer_secret
@@ -94,6 +94,7 @@ services:
       HA_HOOK_TIMEOUT_MS: ${HA_HOOK_TIMEOUT_MS:-}
       HA_WEBHOOK_URL: ${HA_WEBHOOK_URL:-}
       HA_BACKUP: ${HA_BACKUP:-}
+      HA_BACKUP_ENCRYPTION: ${HA_BACKUP_ENCRYPTION:-}
       HA_BACKUP_EVERY: ${HA_BACKUP_EVERY:-}
       HA_BACKUP_AT: ${HA_BACKUP_AT:-}
       HA_BACKUP_FULL_EVERY: ${HA_BACKUP_FULL_EVERY:-}

@@ -20,12 +20,12 @@ services:
       HA_OTHER_SITE: ${HA_OTHER_SITE:-}
       MY_NODE_HOSTNAME: "{{.Node.Hostname}}"
       PORT_DATABASE: ${PORT_DATABASE:-5432}
-      HA_FAILOVER: ${HA_FAILOVER:-declared}
+      HA_FAILOVER: ${HA_FAILOVER:-}
       HA_LEASE_MS: ${HA_LEASE_MS:-2000}
       HA_MAX_LAG: ${HA_MAX_LAG:-16MB}
       HA_BOOT_GRACE_MS: ${HA_BOOT_GRACE_MS:-}
       HA_LEVEL_PAUSE_MS: ${HA_LEVEL_PAUSE_MS:-}
-      HA_SYNC: ${HA_SYNC:-off}
+      HA_SYNC: ${HA_SYNC:-}
       HA_SYNC_COUNT: ${HA_SYNC_COUNT:-}
       HA_CLUSTER_SECRET_FILE: /run/secrets/ha_secret
       HA_OBSERVER_SECRET_FILE: /run/secrets/observer_secret

@@ -77,7 +77,7 @@ def place_type():
 def place(request, place_type):
     """What a scenario gets. After a failure it tells what a reader needs, and keeps the logs."""
     place = place_type(name_of(request.node.nodeid), request.config.option)
-    place.is_new = clusters.gets_new_installation(request.node.nodeid)
+    place.is_sync = clusters.has_synchronous_commits(request.node.nodeid)
     yield place
     is_failed = request.node.stash.get(HAS_FAILED, False)
     try:

@@ -15,6 +15,7 @@
 #include "base/system/address.h"
 #include "base/system/small_file.h"
 #include "base/text.h"
+#include "store/state/defaults.h"
 #include "store/state/pins.h"
 #include "store/state/sync.h"
 #include "trust/secrets/key.h"
@@ -150,8 +151,8 @@ settle_last_mile(struct config *out, struct err *err)
 static int
 check_reads(struct config *out, struct err *err)
 {
-    out->core.is_reads_unset = config_env("HA_STANDBY_READS") == NULL;
-    if (out->core.has_fresh_reads && out->is_fence_off) {
+    /* With the default, the core takes such a standby out of the read address instead. */
+    if (out->core.has_fresh_reads && out->is_fence_off && config_env("HA_STANDBY_READS") != NULL) {
         return err_set(err,
                        HA_EINVAL,
                        "HA_STANDBY_READS=fresh cannot be combined with HA_FENCE=off, because a "
@@ -226,11 +227,11 @@ read_statement_reserve(struct config *out, struct err *err)
     static const struct config_variable SIZE = {.name = "HA_STATEMENT_RESERVE",
                                                 .type = VARIABLE_BYTES};
     const struct variable_field field = {.size = sizeof(uint64_t)};
-    const char *value = config_env(SIZE.name);
-    const bool is_auto = value != NULL && strcmp(value, "auto") == 0;
+    const char *value = config_env_or_default(SIZE.name);
+    const bool is_auto = strcmp(value, "auto") == 0;
     uint64_t bytes = 0;
 
-    if (value != NULL && !is_auto && strcmp(value, "off") != 0 &&
+    if (!is_auto && strcmp(value, "off") != 0 &&
         (variable_read(&SIZE, value, &bytes, field, NULL, err) != HA_OK ||
          (bytes != 0 && bytes < 128U << 20))) {
         return err_set(err,
@@ -249,11 +250,11 @@ check_sync_count(struct config *out, struct err *err)
 {
     const struct declaration *d = &out->core.declaration;
 
-    if (d->sync == SYNC_OFF && d->sync_count != 0) {
+    if (d->sync == SYNC_OFF && d->sync_count != 0 && config_env("HA_SYNC") != NULL) {
         return err_set(
             err,
             HA_EINVAL,
-            "HA_SYNC_COUNT=%u: it has no effect without HA_SYNC, because commits then wait for no "
+            "HA_SYNC_COUNT=%u: it has no effect with HA_SYNC=off, because commits then wait for no "
             "standby. Set HA_SYNC to on, quorum or strict, or unset HA_SYNC_COUNT",
             d->sync_count);
     }
@@ -458,10 +459,13 @@ static int
 check_sync(struct core_config *core, struct err *err)
 {
     struct declaration *d = &core->declaration;
-    unsigned n_databases = 0;
+    const struct member_counts counts = defaults_count(NULL, d);
+    const unsigned n_databases = counts.n_databases;
 
-    for (size_t i = 0; i < d->n_members; i++) {
-        n_databases += d->members[i].kind == MEMBER_DATABASE;
+    /* A count needs a mode, so it chooses the one that its members would have by default. */
+    if (d->sync_count != 0 && d->sync == SYNC_OFF) {
+        d->sync = defaults_sync(counts) == SYNC_QUORUM ? SYNC_QUORUM : SYNC_ON;
+        core->unset &= (uint8_t)~PINS_OF_SYNC;
     }
     /* The survivor of a forced recovery may be listed alone, and must be able to restart. Such a
      * file founds no cluster, and leaves HA_SYNC as the cluster has it. */
@@ -499,7 +503,6 @@ note_environment(struct config *out)
     if ((out->core.unset & PIN_BIT(PIN_SYNC)) == 0) {
         out->core.unset &= (uint8_t)~PINS_OF_SYNC;
     }
-    out->core.is_fresh_by_env = out->core.has_fresh_reads;
     out->core.is_unfenced = out->is_fence_off;
 }
 

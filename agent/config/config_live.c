@@ -449,6 +449,13 @@ config_live_judge(const struct config *running,
         }
     }
     pins_lay_over(&read.core.pins, &d);
+    if (d.sync == SYNC_OFF && read.core.pins.sync_count != 0) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "HA_SYNC_COUNT=%u: it has no effect, because this cluster's commits wait "
+                       "for no standby. Set HA_SYNC to on, quorum or strict too",
+                       read.core.pins.sync_count);
+    }
     if (is_sync_suspended && declaration_fault(&d) != NULL) {
         d = sync_suspended(&d);
     }

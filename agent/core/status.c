@@ -230,7 +230,7 @@ fill_rest(struct core *core, struct status *st)
     (void)text_copy(st->why, sizeof st->why, core->why);
     (void)text_copy(st->version, sizeof st->version, HAWSER_VERSION);
     st->declared = declare_digest(core);
-    st->is_fresh_by_env = core->config.is_fresh_by_env;
+    st->is_fresh_by_env = core->config.has_fresh_reads;
     st->keeps_old_major = upgrade_room_keeps_old(core);
     st->is_working = server_is_working(core);
     st->backup_sum = core->config.backup_sum;

@@ -50,7 +50,7 @@ class Gateway(labs.Node):
                "REPLICAS_IP": ",".join(n.ip for n in lab.first if n.ip != lab.primary_ip),
                **lab.secrets_env("pooler"),
                "PCP_USER": PCP_USER, "PCP_PASSWORD_FILE": f"{lab.dir}/secrets/pcp_pass",
-               "HAPOOL_PGPOOL": PGPOOL, **lab.pgpool_starting, **lab.pgpool_env}
+               "HAPOOL_PGPOOL": PGPOOL, **lab.pgpool_env}
         env.update(self.env)
         return env
 

@@ -32,7 +32,7 @@ PSQL_NO_SESSION = 2  # its exit status when there was no session, or it broke
 BIN = os.path.dirname(PSQL)
 PG_MAJOR = int(BIN.split("/")[-2]) if BIN else 0  # what an agent finds here, too
 DATABASE, WITNESS = shipped.environment("database"), shipped.environment("witness")
-FAILOVER, LEASE_MS = DATABASE["HA_FAILOVER"], int(DATABASE["HA_LEASE_MS"])
+LEASE_MS = int(shipped.default("HA_LEASE_MS"))
 SILENCE = ("priority", "1")  # the routing rule of a node without power
 PF_EXITING = 4  # among the flags of /proc/PID/stat
 
@@ -278,7 +278,7 @@ class Node:
             "PGDATA": self.pgdata,
             "HA_STATE_DIR": f"{self.dir}/data/state",
             "HA_RUN_DIR": "/run/hawser",
-            "HA_FAILOVER": lab.failover,
+            **({"HA_FAILOVER": lab.failover} if lab.failover else {}),
             "HA_LEASE_MS": str(lab.lease_ms),
             "HA_LOG_LEVEL": "debug",  # a failure must be explained by its logs alone
         }
@@ -289,7 +289,7 @@ class Node:
         readers = [n.ip for n in lab.nodes if n.is_reader]
         if readers:
             env["READER_IPS"] = ",".join(readers)
-        env.update(shipped.without_later_settings(self.haagent, lab.env))
+        env.update(lab.env)
         env.update(self.env)
         if "PRIMARY_IP" in self.env and "REPLICAS_IP" not in self.env:
             env["REPLICAS_IP"] = ",".join(n.ip for n in others if n.ip != env["PRIMARY_IP"])
@@ -460,19 +460,14 @@ class Lab:
     lets_stops_wait = True  # for their turn; else stop_agent() insists
 
     def __init__(self, directory, nodes=3, witnesses=0, failover=None, lease_ms=LEASE_MS,
-                 prefix=None, build=None, env=None, readers=0, is_new=False):
-        """`is_new`: with the starting settings, instead of those of an existing installation."""
-        starting = shipped.starting(nodes, witnesses) if is_new else {}
-        usual_failover = starting.pop("HA_FAILOVER", FAILOVER)
-        starting.pop("HA_GATEWAY_LOGINS", None)  # the lab's gateways have it already
-        self.pgpool_starting = {name: starting.pop(name) for name in list(starting)
-                                if name.startswith("PGPOOL_")}
+                 prefix=None, build=None, env=None, readers=0, is_sync=True):
+        """A lab has the default settings. `is_sync=False` chooses asynchronous commits and manual
+        failover, unless `env` or `failover` say otherwise."""
         self.dir = os.path.abspath(directory)
         self.prefix = prefix or own_prefix()
-        self.failover = failover or usual_failover
+        self.failover = failover or (None if is_sync else "declared")  # None: the default
         self.lease_ms = lease_ms
-        # Scripts that were written for the labs of 0.5.0 delete this key. Empty means "not set".
-        self.env = {**({"HA_SHORT_LEASE_MS": ""} if is_new else {}), **starting, **(env or {})}
+        self.env = {**({} if is_sync else {"HA_SYNC": "off"}), **(env or {})}
         self.user = self.database = "postgres"  # of writers and of whoever asks a node by SQL
         build = build or os.environ.get("HAWSER_BUILD", f"{ROOT}/build")
         self.haagent = f"{build}/agent/shell/haagent"

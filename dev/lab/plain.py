@@ -25,7 +25,7 @@ def append(path, text):
 
 class PlainLab(labs.Lab):
     def __init__(self, directory, **more):
-        super().__init__(directory, nodes=2, **more)
+        super().__init__(directory, nodes=2, is_sync=False, **more)
         self.old, self.new = self.nodes
 
     def start(self):

@@ -15,6 +15,14 @@ def settings() -> dict[str, str]:
     return dict(re.findall(r"^(\w+)=(.*)$", (DEPLOY / "hawser.env").read_text(), re.M))
 
 
+def default(name: str) -> str:
+    """As variables.def has it."""
+    table = (DEPLOY.parent / "agent/config/variables.def").read_text()
+    row = re.search(rf'^(?:VARIABLE|OTHER)\("{name}",\s*"([^"]*)"', table, re.M)
+    assert row, f"variables.def has no variable {name}"
+    return row[1]
+
+
 def starting(n_databases: int = 3, n_witnesses: int = 0, where: str = "all") -> dict[str, str]:
     """What a new installation of that size adds to the defaults."""
     column = 2 if n_databases >= 3 else 3 if n_databases == 2 and n_witnesses else 4
@@ -55,18 +63,3 @@ def _unknown_to(agent: str) -> frozenset[str]:
 def known_to(agent: str, values: dict[str, str]) -> dict[str, str]:
     """The agent of an earlier release refuses the variables that have come since."""
     return {name: value for name, value in values.items() if name not in _unknown_to(agent)}
-
-
-@functools.cache
-def _later_settings(agent: str) -> frozenset[str]:
-    program = Path(agent).read_bytes() if Path(agent).is_file() else b""
-    return frozenset(name for name in starting()
-                     if b"HA_SHORT_LEASE_MS" in program and name.encode() not in program)
-
-
-def without_later_settings(agent: str, values: dict[str, str]) -> dict[str, str]:
-    """A release's new installation lacks the starting settings that came after it."""
-    later = _later_settings(agent)
-    if "HA_STATEMENT_RESERVE" in later and values.get("HA_DIVERGED") == "acknowledged":
-        later |= {"HA_DIVERGED"}  # only the value is as new as that variable
-    return {name: value for name, value in values.items() if name not in later}

@@ -13,6 +13,7 @@
 #include "store/commands/apply_upgrade.h"
 #include "store/document/document.h"
 #include "store/state/admission.h"
+#include "store/state/defaults.h"
 #include "store/state/environment.h"
 #include "store/state/listing.h"
 #include "store/state/pins.h"
@@ -134,9 +135,13 @@ apply_declare(struct state *s, const struct command *c)
 }
 
 /* The declaration, without the pins, after news from that member's environment. It may have a
- * fault. A higher number says that a person means the whole file. */
+ * fault. A higher number says that a person means the whole file. `changed` gets the PIN_BIT()s of
+ * the news. */
 static struct declaration
-with_environment(const struct state *s, const struct member *m, const struct command *c)
+with_environment(const struct state *s,
+                 const struct member *m,
+                 const struct command *c,
+                 uint8_t *changed)
 {
     const struct declaration *file = &c->declare.declaration;
     const uint8_t set = PINS_ALL & (uint8_t)~c->declare.unset;
@@ -146,6 +151,7 @@ with_environment(const struct state *s, const struct member *m, const struct com
         pins_take(file, (is_numbered ? set : 0) | environment_news(s, m, file, c->declare.unset));
     struct declaration d = pins_deployed(s);
 
+    *changed = news.mask;
     if (is_edited && !s->is_listed) {
         listing_copy(&d, file);
         memcpy(d.primary, file->primary, sizeof d.primary);
@@ -166,6 +172,25 @@ is_of_environment(const struct state *s, const struct command *c)
     return s->level >= LEVEL_ENVIRONMENT && c->declare.declarer[0] != 0;
 }
 
+/* The file asks for a mode that the members' tags would leave without any standby. */
+static bool
+would_block_commits(const struct state *s, const struct declaration *d)
+{
+    const struct member_counts counts = defaults_count(s, d);
+
+    return d->sync >= SYNC_QUORUM && pins_deployed(s).sync < SYNC_QUORUM && counts.n_nosync != 0 &&
+           counts.n_databases - counts.n_nosync < 2;
+}
+
+/* A value that an environment sets ends the default. When it is removed, the default returns. */
+static void
+note_choices(struct state *s, uint8_t changed, uint8_t unset)
+{
+    if (s->level >= LEVEL_DEFAULTS) {
+        s->by_default = ((s->by_default & ~changed) | (changed & unset)) & PINS_BY_MEMBERS;
+    }
+}
+
 /* A member's declaration from level 8 on. */
 static int
 apply_environment(struct state *s, const struct command *c)
@@ -180,15 +205,19 @@ apply_environment(struct state *s, const struct command *c)
     const uint64_t digest = listing_digest(s, file);
     const bool is_only_for_the_record = m->declared == digest && !environment_is_known(m);
 
-    if (!is_only_for_the_record && !is_old_news(s, file, m->declared == 0)) {
-        struct declaration d = with_environment(s, m, c);
+    if (is_only_for_the_record) {
+        s->by_default &= c->declare.unset;
+    } else if (!is_old_news(s, file, m->declared == 0)) {
+        uint8_t changed;
+        struct declaration d = with_environment(s, m, c, &changed);
 
-        if (sync_declaration_fault(s, &d) != NULL) {
+        if (sync_declaration_fault(s, &d) != NULL || would_block_commits(s, &d)) {
             return HA_EREFUSED;
         }
         const bool names_primary = strcmp(d.primary, s->declaration.primary) != 0;
         const bool answers_loss = !c->declare.is_planned && s->consent.shown.is_set;
 
+        note_choices(s, changed, c->declare.unset);
         pins_hold(s, &d);
         if (!declaration_equals(&d, &s->declaration)) {
             next_generation(s, names_primary, m->address);
@@ -348,6 +377,9 @@ apply_level(struct state *s, const struct command *c)
     if (s->came_from == 0 && s->level <= LEVEL_ORIGIN && c->to_level >= LEVEL_ORIGIN) {
         s->came_from = s->level;
     }
+    if (s->level < LEVEL_DEFAULTS && c->to_level >= LEVEL_DEFAULTS) {
+        s->by_default = environment_never_chosen(s);
+    }
     s->level = c->to_level;
     s->level_wish = LEVEL_WISH_AUTO;
     return HA_OK;
@@ -444,6 +476,7 @@ apply_register(struct state *s, const struct command *c)
         return HA_EREFUSED;
     }
     m->nonce = c->member_register.nonce;
+    m->is_nosync = s->level >= LEVEL_DEFAULTS && c->member_register.is_nosync;
     memcpy(m->name, c->member_register.name, sizeof m->name);
     return HA_OK;
 }
@@ -773,6 +806,21 @@ is_said(const struct member *origin, uint64_t counter)
     return (int64_t)(origin->last_counter - counter) >= 0;
 }
 
+/* Many commands change what the defaults depend on. Nobody has declared anything by that, so the
+ * generation stays. */
+static void
+follow_members(struct state *s, const struct state *before)
+{
+    if ((s->by_default | before->by_default) != 0) {
+        struct declaration d = pins_deployed(s);
+
+        pins_hold(s, &d);
+        s->declaration.sync = d.sync;
+        s->declaration.sync_count = d.sync_count;
+        s->declaration.failover = d.failover;
+    }
+}
+
 /* A member that has left may have confirmed commits, and no election would count it as unheard. */
 static void
 note_weakest_rule(struct state *s, const struct state *before)
@@ -798,6 +846,7 @@ apply_command(struct state *state, const struct command *command)
     }
     rc = apply_one(state, command);
     if (rc == HA_OK) {
+        follow_members(state, &before);
         consent_note_settings(state);
         recover_end_suspension(state);
         note_weakest_rule(state, &before);

@@ -17,11 +17,19 @@
 
 /* ---- what only some commands change ---- */
 
+/* A default follows the members, whatever the command is. */
 static bool
-is_same_wish(const struct declaration *a, const struct declaration *b)
+is_same_wish(const struct state *a, const struct state *b)
 {
+    const bool has_default = b->by_default != 0;
+    struct declaration wish;
+
+    memcpy(&wish, &a->declaration, sizeof wish);
+    wish.sync = has_default ? b->declaration.sync : wish.sync;
+    wish.sync_count = has_default ? b->declaration.sync_count : wish.sync_count;
+    wish.failover = has_default ? b->declaration.failover : wish.failover;
     /* Nobody wrote there, so the padding is the same. NOLINTNEXTLINE(*-memory-comparison) */
-    return memcmp(a, b, sizeof *a) == 0;
+    return memcmp(&wish, &b->declaration, sizeof wish) == 0;
 }
 
 /* `a` is the state before, `b` the one after; `type` is the bit of the command. */
@@ -33,8 +41,7 @@ check_wish_is_untouched(const struct state *a, uint64_t type, const struct state
 
     ENSURE((type & of_wish) != 0 || b->generation == a->generation,
            "only a declaration, a setting or a force counts as a declaration");
-    ENSURE((type & of_wish) != 0 || is_same_wish(&a->declaration, &b->declaration),
-           "nothing else changes what is wished");
+    ENSURE((type & of_wish) != 0 || is_same_wish(a, b), "nothing else changes what is wished");
     ENSURE((type & (BIT(COMMAND_APPOINT) | of_settings)) != 0 ||
                b->acted_generation == a->acted_generation,
            "a declaration is acted upon by an appointment");

@@ -6,6 +6,7 @@
 #include "base/level.h"
 #include "base/require.h"
 #include "store/state/admission.h"
+#include "store/state/environment.h"
 #include "store/state/sync.h"
 #include "store/state/voters.h"
 
@@ -73,6 +74,9 @@ apply_found(struct state *s, const struct command *c)
         m = member_create(s, &d->members[i]);
         ENSURE(m != NULL, "a declaration has at most HA_MEMBERS_MAX members");
         m->declared = declaration_digest(d);
+    }
+    if (s->level >= LEVEL_DEFAULTS) {
+        s->by_default = environment_never_chosen(s) & c->found.unset;
     }
     return HA_OK;
 }
@@ -187,6 +191,7 @@ apply_member_replace(struct state *s, const struct command *c)
     ENSURE(fresh != NULL, "there is one slot more than members");
     memcpy(fresh->name, m->name, sizeof fresh->name);
     fresh->nonce = c->members.nonce;
+    fresh->is_nosync = m->is_nosync;
     /* Without a digest its first words are no news: a new installation takes what is declared. */
     fresh->declared = s->level >= LEVEL_ENVIRONMENT ? 0 : m->declared;
     member_leave(s, m);

@@ -67,12 +67,14 @@ struct command {
         struct {
             uint64_t cluster_id;
             struct declaration declaration;
+            uint8_t unset; /* level 10: as in `declare` */
         } found;
         struct {
             char address[HA_ADDRESS_MAX];
             char name[HA_NAME_MAX];
             uint64_t nonce;
-            uint8_t level; /* highest that the member speaks; 0 = not said */
+            uint8_t level;  /* highest that the member speaks; 0 = not said */
+            bool is_nosync; /* level 10: as in struct member */
         } member_register;
         struct {
             /* Address of the member that speaks, or "" for the deploy job, which declares the

@@ -6,6 +6,7 @@
 #include "base/crc32c.h"
 #include "base/level.h"
 #include "store/state/declaration_codec.h"
+#include "store/state/defaults.h"
 #include "store/state/pins.h"
 #include "store/state/upgrade.h"
 
@@ -185,6 +186,16 @@ environment_fields(struct codec io, struct state *s)
     }
 }
 
+static void
+defaults_fields(struct codec io, struct state *s)
+{
+    codec_u8(io, &s->by_default);
+    (void)codec_check(io, (s->by_default & ~PINS_BY_MEMBERS) == 0);
+    for (size_t i = 0; i < state_slots(s) && i < HA_MEMBER_SLOTS; i++) {
+        codec_bool(io, &s->members[i].is_nosync);
+    }
+}
+
 /* What later levels brought, in their order. */
 static void
 later_level_fields(struct codec io,
@@ -252,12 +263,9 @@ later_level_fields(struct codec io,
     if (s->level >= LEVEL_SYNC_FLOOR) {
         codec_u8(io, &s->sync_floor);
     }
-#ifdef HA_TEST_NEXT_LEVEL
-    if (s->level > LEVEL_CURRENT) {
-        codec_u64(io, &s->next_said);
-        codec_u64(io, &s->next_count);
+    if (s->level >= LEVEL_DEFAULTS) {
+        defaults_fields(io, s);
     }
-#endif
 }
 
 /* A writer gets `document`; a reader leaves its bytes in *unread. */
@@ -279,6 +287,12 @@ state_fields(struct codec io,
         row_fields(io, &s->history[i]);
     }
     later_level_fields(io, s, document, unread);
+#ifdef HA_TEST_NEXT_LEVEL
+    if (s->level > LEVEL_CURRENT) {
+        codec_u64(io, &s->next_said);
+        codec_u64(io, &s->next_count);
+    }
+#endif
 }
 
 size_t

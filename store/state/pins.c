@@ -1,6 +1,7 @@
 #include "store/state/pins.h"
 
 #include "base/require.h"
+#include "store/state/defaults.h"
 #include "store/state/sync.h"
 
 const char *
@@ -79,19 +80,35 @@ pins_deployed(const struct state *s)
     return d;
 }
 
+struct declaration
+pins_resolve(const struct state *s, const struct pins *pins, const struct declaration *deployed)
+{
+    struct declaration d = *deployed;
+
+    if (has(s->by_default, PIN_SYNC)) {
+        d.sync = defaults_sync_now(s, &d);
+    }
+    const struct pins unpinned = pins_take(&d, PINS_OF_SYNC);
+    struct declaration pinned = d;
+
+    pins_lay_over(pins, &pinned);
+    if (sync_declaration_fault(s, &pinned) != NULL) {
+        copy_into(&unpinned, PINS_OF_SYNC, &pinned);
+    }
+    if (sync_declaration_fault(s, &pinned) == NULL) {
+        d = pinned;
+    }
+    if (has(s->by_default, PIN_FAILOVER) && !has(pins->mask, PIN_FAILOVER)) {
+        d.failover = defaults_failover(defaults_count(s, &d), d.sync);
+    }
+    return d;
+}
+
 void
 pins_hold(struct state *s, struct declaration *d)
 {
-    struct declaration pinned = *d;
-
-    s->deployed = pins_take(d, s->pins.mask == 0 ? 0 : PINS_ALL);
-    pins_lay_over(&s->pins, &pinned);
-    if (sync_declaration_fault(s, &pinned) != NULL) {
-        copy_into(&s->deployed, PINS_OF_SYNC, &pinned);
-    }
-    if (sync_declaration_fault(s, &pinned) == NULL) {
-        *d = pinned;
-    }
+    s->deployed = pins_take(d, (s->pins.mask | s->by_default) == 0 ? 0 : PINS_ALL);
+    *d = pins_resolve(s, &s->pins, d);
 }
 
 void

@@ -28,13 +28,17 @@ void pins_lay_over(const struct pins *pins, struct declaration *d);
 
 bool pins_equal(const struct pins *a, const struct pins *b);
 
-/* The declaration as it would be without the pins. */
+/* The declaration as it would be without the pins, and without the defaults of defaults.h. */
 struct declaration pins_deployed(const struct state *s);
 
 /*
- * Remembers the settings of `d`, which an environment has declared, and lays the pins over it.
- * Where its members are too few for a pinned HA_SYNC or HA_SYNC_COUNT, its own two values stay.
+ * What is in force with `deployed`, the defaults and `pins`. Where the members are too few for a
+ * pinned HA_SYNC or HA_SYNC_COUNT, those two pins have no effect.
  */
+struct declaration
+pins_resolve(const struct state *s, const struct pins *pins, const struct declaration *deployed);
+
+/* Remembers the settings of `d`, which an environment has declared, and resolves it. */
 void pins_hold(struct state *s, struct declaration *d);
 
 /* Fails the reader on what pins_take() cannot have made. */

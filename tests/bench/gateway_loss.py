@@ -55,7 +55,7 @@ def lose_node(lab: gateways.GatewayLab) -> list[float]:
 def measure(_events: list[str], args: argparse.Namespace) -> tuple[bool, dict[str, list[float]]]:
     """Prints a table. -> (whether the goal is met, the figures)"""
     lab = gateways.GatewayLab(tempfile.mkdtemp(prefix="hwgb-", dir="/var/tmp"), gateways=2,
-                              failover="auto", env={"HA_BOOT_GRACE_MS": "0"})
+                              failover="auto", env={"HA_BOOT_GRACE_MS": "0"}, is_sync=False)
     runs = []
     try:
         lab.up()

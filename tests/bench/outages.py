@@ -17,7 +17,7 @@ class HawserLab(gateways.GatewayLab):
 
     def __init__(self, directory: str, is_sync: bool = True) -> None:
         env = {"HA_LOG_LEVEL": "info", "POSTGRESQL_CONF": f"max_connections={3 * SESSIONS}"}
-        super().__init__(directory, env=env if is_sync else {**env, "HA_SYNC": "off"}, is_new=True,
+        super().__init__(directory, env=env, failover=None if is_sync else "auto", is_sync=is_sync,
                          pgpool_env={"PGPOOL_NUM_INIT_CHILDREN": str(SESSIONS)})
 
     def wait_ready(self) -> Any:

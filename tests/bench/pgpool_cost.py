@@ -40,7 +40,8 @@ Row = tuple[str, list[float], str, bool]  # what, the ratio of each run, the goa
 class Bench:
     def __init__(self, args: argparse.Namespace) -> None:
         self.runs, self.seconds = range(args.runs or 5), args.seconds
-        self.lab = gateways.GatewayLab(tempfile.mkdtemp(prefix="hwgb-", dir="/var/tmp"))
+        self.lab = gateways.GatewayLab(tempfile.mkdtemp(prefix="hwgb-", dir="/var/tmp"),
+                                       is_sync=False)
         self.ours, self.primary = self.lab.gateways[0], self.lab.nodes[0]
         self.hand = gateways.Gateway(self.lab, 2)
         self.lab.gateways.append(self.hand)  # on the switch; no agent knows its name

@@ -27,10 +27,10 @@ LACKS_LEDGER = ("SELECT to_regclass('hawser_ledger') IS NULL FROM pg_stat_wal_re
 labs.Lab.lets_stops_wait = False
 
 
-def gets_new_installation(nodeid):
-    older = re.sub("#.*", "", harness.read(f"{harness.ROOT}/tests/lib/older-defaults.txt")).split()
+def has_synchronous_commits(nodeid):
+    listed = re.sub("#.*", "", harness.read(f"{harness.ROOT}/tests/lib/asynchronous.txt")).split()
     file = re.search(r"::test\[(\w+)\.", nodeid) or re.search(r"(\w+)\.py::", nodeid)
-    return file[1] not in older
+    return file[1] not in listed
 
 
 class NewInstallation(GatewayLab):
@@ -46,22 +46,22 @@ class Run(harness.Place):
         self.dir = tempfile.mkdtemp(prefix=f"hw-{name[:13]}-", dir=harness.ROOM)
         os.chmod(self.dir, 0o755)  # PostgreSQL runs as another user
         self.labs = []
-        self.gateways = {}  # of each new installation
+        self.gateways = {}  # of each cluster that has one
 
     def cluster(self, nodes=3, failover=None, lease_ms=labs.LEASE_MS, witnesses=0, env=None,
-                start=True, is_new=None):
-        """A new installation has the starting settings and, with `start`, the default gateway.
-        `is_new=False` gives the defaults of an older one, and no gateway."""
-        is_new = self.is_new if is_new is None else is_new
-        kind = NewInstallation if is_new and start else labs.Lab
+                start=True, is_sync=None):
+        """A cluster with the default settings and, with `start`, the default gateway.
+        `is_sync=False` gives asynchronous commits, manual failover and no gateway."""
+        is_sync = self.is_sync if is_sync is None else is_sync
+        kind = NewInstallation if is_sync and start else labs.Lab
         lab = kind(f"{self.dir}/c{len(self.labs)}", nodes=nodes, witnesses=witnesses,
-                   failover=failover, lease_ms=lease_ms, env=env, is_new=is_new)
+                   failover=failover, lease_ms=lease_ms, env=env, is_sync=is_sync)
         self.labs.append(lab)
         lab.up()
         if start:
             # A second cluster must have another system identifier.
             template.start(lab) if len(self.labs) == 1 else lab.start()
-            if is_new:
+            if is_sync:
                 lab.wait_healthy()
                 lab.start_gateways()
                 self.gateways[lab] = lab.gateways[0]

@@ -61,7 +61,7 @@ def only_full(function):
 class Place:
     """What a scenario gets, and what is said of it. A suite derives its own."""
 
-    is_new = False  # whether its clusters are new installations; conftest.py decides
+    is_sync = False  # whether its clusters have synchronous commits; conftest.py decides
 
     def __init__(self, name, args):
         self.name = name

@@ -18,7 +18,7 @@ class Shared:
 
     @classmethod
     def get(cls, prepare, **wanted):
-        """A cluster with the starting settings and a gateway, and `wanted` for the lab.
+        """A cluster with the default settings and a gateway, and `wanted` for the lab.
         `prepare` gets a new one once it is started."""
         if cls.wanted != wanted:
             cls.drop()
@@ -26,7 +26,7 @@ class Shared:
             cls.wanted, cls.dir = wanted, tempfile.mkdtemp(prefix="hw-shared-", dir=harness.ROOM)
             labs.run("mount", "-t", "tmpfs", "-o", "mode=755,size=6g", "tmpfs", cls.dir)
             # Its own namespaces: it runs on beside the clusters that cases make for themselves.
-            cls.lab = NewInstallation(f"{cls.dir}/c", prefix=f"{labs.own_prefix()}s", is_new=True,
+            cls.lab = NewInstallation(f"{cls.dir}/c", prefix=f"{labs.own_prefix()}s",
                                       **wanted)
             cls.lab.up()
             template.start(cls.lab)

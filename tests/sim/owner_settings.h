@@ -1,7 +1,6 @@
 /*
- * owner_settings.h - what the core of a new installation with three databases is configured with:
- * deploy/starting-settings, and the default of every other variable. test_config_env compares each
- * field with what the agent reads from that file.
+ * owner_settings.h - what the core is configured with when every variable has its default.
+ * test_config_env compares each field with what the agent reads from such an environment.
  */
 #ifndef HA_TESTS_SIM_OWNER_SETTINGS_H
 #define HA_TESTS_SIM_OWNER_SETTINGS_H
@@ -11,12 +10,9 @@
 
 static const struct core_config OWNER_SETTINGS = {
     .kind = MEMBER_DATABASE,
-    .declaration = {.failover = FAILOVER_AUTO,
-                    .sync = SYNC_QUORUM,
-                    .lease_ms = 2000,
-                    .max_lag = 16U << 20},
+    .declaration = {.lease_ms = 2000, .max_lag = 16U << 20},
+    .unset = PINS_ALL,
     .has_fresh_reads = true,
-    .is_fresh_by_env = true,
     .statement_reserve = RESERVE_AUTO,
 
     .on_crash = ON_CRASH_DEFAULT,

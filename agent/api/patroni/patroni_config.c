@@ -58,7 +58,8 @@ declared_number(const struct document *doc, const char *variable, uint64_t deplo
 static void
 put_declaration(json_t *config, const struct state *state, const struct document *doc)
 {
-    const struct declaration d = pins_deployed(state);
+    const struct declaration deployed = pins_deployed(state);
+    const struct declaration d = pins_resolve(state, &(struct pins){0}, &deployed);
     const char *pinned = declared(doc, "HA_SYNC");
     const char *mode = pinned != NULL ? pinned : sync_mode_text(d.sync);
     const bool is_on = strcmp(mode, "off") != 0;

@@ -339,6 +339,7 @@ speak(struct core *core, struct effect_list *fx)
     memcpy(c.member_register.address, self->address, sizeof c.member_register.address);
     memcpy(c.member_register.name, self->name, sizeof c.member_register.name);
     c.member_register.nonce = self->nonce;
+    c.member_register.is_nosync = self->is_nosync;
     if (self->nonce != 0 && core->raft.leader != 0) {
         (void)effect_propose(core, fx, &c);
     }

@@ -10,6 +10,12 @@ tags_stand_aside(const struct core_config *config)
     return config->delay_ms != 0 || config->upstream[0] != 0;
 }
 
+bool
+tags_are_nosync(const struct core_config *config)
+{
+    return config->is_nosync || tags_stand_aside(config);
+}
+
 enum lack
 tags_lack(const struct core *core, const struct pg_facts *pg)
 {
@@ -24,15 +30,6 @@ tags_lack(const struct core *core, const struct pg_facts *pg)
     return strcmp(pg->lacks, of_primary) == 0 ? LACK_SHARED : LACK_OWN;
 }
 
-bool
-tags_want_fresh_reads(const struct core *core)
-{
-    const struct peer_view *holder =
-        core->config.is_reads_unset ? core_peer(core, core->state.holder) : NULL;
-
-    return core->config.has_fresh_reads || (holder != NULL && holder->status.is_fresh_by_env);
-}
-
 void
 tags_say(const struct core *core, struct status *status)
 {
@@ -41,14 +38,13 @@ tags_say(const struct core *core, struct status *status)
     const bool is_closed = core->pg.rejects_clients;
     const bool is_damaged =
         damage_is_known(&core->pg) && core->pg.is_in_recovery && damage_spares_a_member(core);
-    const bool is_stale =
-        config->is_unfenced && !core_is_holder(core) && tags_want_fresh_reads(core);
+    const bool is_stale = config->is_unfenced && !core_is_holder(core) && config->has_fresh_reads;
     /* Tags choose among members, and a forced recovery leaves no choice. */
     const bool is_forced = core->state.era != 0 && consent_forces(&core->state, config->address);
 
     status->is_nofailover =
         ((config->is_nofailover || tags_stand_aside(config)) && !is_forced) || is_closed;
-    status->is_nosync = config->is_nosync || tags_stand_aside(config);
+    status->is_nosync = tags_are_nosync(config);
     status->is_noloadbalance = config->is_noloadbalance || config->delay_ms != 0 || is_closed ||
                                pg_reads_fail(core->pg.reads) || is_damaged || is_stale ||
                                tags_lack(core, &core->pg) == LACK_OWN;

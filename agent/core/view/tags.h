@@ -14,6 +14,9 @@
 /* It has the tag `delay` or `upstream`. */
 bool tags_stand_aside(const struct core_config *config);
 
+/* No commit may wait for it: it stands aside, or has the tag `nosync`. */
+bool tags_are_nosync(const struct core_config *config);
+
 /* Writes the tags into a status, together with those that they and the server imply. */
 void tags_say(const struct core *core, struct status *status);
 
@@ -31,8 +34,5 @@ enum lack {
 };
 
 enum lack tags_lack(const struct core *core, const struct pg_facts *pg);
-
-/* By HA_STANDBY_READS. A member that has no value for it goes by the primary's environment. */
-bool tags_want_fresh_reads(const struct core *core);
 
 #endif

@@ -6,6 +6,7 @@
 #include "agent/config/config_tags.h"
 #include "agent/shell/room.h"
 #include "base/reason.h"
+#include "store/state/defaults.h"
 #include "store/state/pins.h"
 
 void
@@ -14,10 +15,15 @@ tuning_judge(struct agent *agent,
              const struct document *candidate,
              document_verdict verdict)
 {
-    const struct declaration deployed = pins_deployed(&agent->core.state);
-    const bool is_suspended = agent->core.state.is_sync_suspended;
+    const struct state *s = &agent->core.state;
+    struct declaration deployed = pins_deployed(s);
+    const bool is_suspended = s->is_sync_suspended;
     struct err err = {0};
 
+    /* No tag can block commits under the default, because that falls back to `on`. */
+    if ((s->by_default & PIN_BIT(PIN_SYNC)) != 0 && defaults_sync_now(s, &deployed) != SYNC_OFF) {
+        deployed.sync = SYNC_ON;
+    }
     if (deployed.n_members == 0) {
         (void)reason_set(
             &err,

@@ -222,7 +222,7 @@ class Site:
 class Cluster(Site):
     def __init__(self, run, file_system="tmpfs", conf="", env=None, children=24):
         env = {"HA_LOG_LEVEL": "info", "POSTGRESQL_CONF": conf, **(env or {})}
-        lab = GatewayLab(f"{run.dir}/c{len(run.labs)}", is_new=True, lease_ms=6000, env=env,
+        lab = GatewayLab(f"{run.dir}/c{len(run.labs)}", lease_ms=6000, env=env,
                          pgpool_env={"PGPOOL_NUM_INIT_CHILDREN": str(children),
                                      "PGPOOL_READ_PORT": str(READ_PORT)})
         super().__init__(run, lab, file_system)

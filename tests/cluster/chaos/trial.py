@@ -143,7 +143,7 @@ class Watcher(threading.Thread):
 
 class Trial:
     CLIENTS = ()  # options of client.c
-    LAB = {"failover": "auto", "lease_ms": LEASE_MS}
+    LAB = {"is_sync": False, "failover": "auto", "lease_ms": LEASE_MS}
     FAULTS = faults.Faults
     disk_mb = DISK_MB
     cases_max = CASES_MAX

@@ -45,7 +45,7 @@ class Faults(faults.Faults):
 
 class Owner(trial.Trial):
     CLIENTS = ("--writers", "2", "--readers", "1")
-    LAB = {"is_new": True, "gateways": 2, "bouncers": 1}
+    LAB = {"gateways": 2, "bouncers": 1}
     FAULTS = Faults
     disk_mb = 2000  # for the shipped WAL settings, and HA_STATEMENT_RESERVE
     cases_max = math.inf

@@ -176,7 +176,7 @@ class Cluster:
         if not IS_ROOT:
             raise Skip("needs root: nodes are namespaces")
         self.lab = labs.Lab(f"{bench.dir}/lab", nodes=3, failover="auto", lease_ms=LEASE_MS,
-                            build=bench.build, env={"HA_SYNC": sync})
+                            build=bench.build, env={"HA_SYNC": sync}, is_sync=False)
         bench.things.append(self.lab.down)
         bench.labs.append(self.lab)
         self.lab.up()

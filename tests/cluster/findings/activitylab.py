@@ -26,7 +26,7 @@ def cluster(run, conf="", **more):
     return findingslab.cluster(
         run, urls=[f"ntfy+{findingslab.MOCK}/ntfy/owner"],
         env={"POSTGRESQL_CONF": f"max_prepared_transactions=5{conf and '|'}{conf}"},
-        **{"gateways": 1, "is_new": True, "lease_ms": 6000, **more})
+        **{"gateways": 1, "is_sync": True, "lease_ms": 6000, **more})
 
 
 class Application:

@@ -112,7 +112,7 @@ def activity_needs_no_slot_no_lock_and_no_code_of_an_application(run):
 
 @scenario
 def an_existing_installation_gets_the_command_that_keeps_its_libraries(run):
-    lab, _ = findingslab.cluster(run, nodes=1, is_new=False,
+    lab, _ = findingslab.cluster(run, nodes=1, is_sync=False,
                                  env={"POSTGRESQL_CONF": "shared_preload_libraries=pg_prewarm"})
     node = lab.nodes[0]
     server = activity(lab)[0]

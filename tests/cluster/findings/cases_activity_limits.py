@@ -16,7 +16,7 @@ PEAK_MEMORY = "SELECT substring(pg_read_file('/proc/self/status', 0, 9999) FROM 
 
 
 def one_server(run, conf="", **env):
-    lab, _ = findingslab.cluster(run, nodes=1, is_new=True, lease_ms=10000,
+    lab, _ = findingslab.cluster(run, nodes=1, is_sync=True, lease_ms=10000,
                                  env={"POSTGRESQL_CONF": conf, **env})
     return lab, lab.nodes[0]
 
@@ -109,7 +109,7 @@ def the_activity_is_readable_on_a_cluster_that_is_not_utf8(run):
 
 @scenario
 def hawser_resets_its_own_statistics_when_their_texts_are_too_large(run):
-    lab, _ = findingslab.cluster(run, nodes=2, witnesses=1, is_new=True, lease_ms=10000)
+    lab, _ = findingslab.cluster(run, nodes=2, witnesses=1, is_sync=True, lease_ms=10000)
     for node in lab.databases:
         record_texts(node, 19, MB)
     labs.let_pass(6)

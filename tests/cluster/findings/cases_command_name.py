@@ -9,7 +9,7 @@ NAME = f"sudo /opt/100%s/{'x' * 80}/hawser --stack shop"
 
 @scenario
 def advice_has_the_installations_command(run):
-    lab, _ = findingslab.cluster(run, nodes=1, is_new=False, env={"HAWSER_COMMAND": NAME})
+    lab, _ = findingslab.cluster(run, nodes=1, is_sync=False, env={"HAWSER_COMMAND": NAME})
     server = activity(lab)[0]
     steps = "settings set hawser.query_statistics=on", "restart --pending"
     for key, program in ("enable_command", "hactl"), ("shown_enable_command", NAME):

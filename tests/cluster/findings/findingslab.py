@@ -14,7 +14,7 @@ TOKEN = "hUsH-token"
 def cluster(run, urls=(), before=None, env=None, **more):
     """-> the settled lab, with its gateways running, and the mock"""
     lab = GatewayLab(f"{run.dir}/c", **{"gateways": 0, "failover": "auto", "lease_ms": 4000,
-                                        "env": env, "is_new": run.is_new, **more})
+                                        "env": env, "is_sync": run.is_sync, **more})
     if not lab.gateways:
         lab.env.pop("PGPOOL_HOSTS", None)
     run.labs.append(lab)

@@ -3,7 +3,7 @@
 Most scenarios share a new installation of three databases with two gateways, an HAProxy, and a
 third gateway of PGPOOL_HOSTS that accepts and stays silent throughout. Each begins when all of it
 is healthy and all gateways see what is, and a failed one takes the cluster along. Those that are
-`balancing` share one with the older defaults, two witnesses, and one port for writes and reads.
+`balancing` share one with asynchronous commits, two witnesses, and one port for writes and reads.
 """
 import contextlib
 import os
@@ -43,7 +43,7 @@ def sharing(function):
 
 
 def balanced(run):
-    return shared(run, is_new=False, witnesses=2, failover="auto", pgpool_env=gateways.BALANCED)
+    return shared(run, is_sync=False, witnesses=2, failover="auto", pgpool_env=gateways.BALANCED)
 
 
 def balancing(function):
@@ -67,7 +67,7 @@ def on_both(function, first=sharing):
 
 
 def one_port(run):
-    return shared(run, is_new=False, witnesses=2, failover="auto",
+    return shared(run, is_sync=False, witnesses=2, failover="auto",
                   pgpool_env={"PGPOOL_READ_PORT": ""})
 
 
@@ -78,7 +78,7 @@ def with_one_port(function):
 
 
 def on_both_of_five(function):
-    """Each cluster has the older defaults, two witnesses, and reads at one port."""
+    """Each cluster has asynchronous commits, two witnesses, and reads at one port."""
     return on_both(function, with_one_port)
 
 

@@ -724,7 +724,7 @@ def pgpool_follows_new_secrets_and_certificates_without_a_restart(_run, lab):
 def new_sessions_wait_in_pgpool_for_the_next_primary(run):
     """With HA_WAIT_MS. A second gateway without it shows that there was reason to wait."""
     lab = new_lab(run, nodes=2, witnesses=1, gateways=2, failover="auto", lease_ms=4000,
-                  pgpool_env={"PGPOOL_READ_PORT": ""}, is_new=False)
+                  pgpool_env={"PGPOOL_READ_PORT": ""}, is_sync=False)
     run.labs.append(lab)
     lab.up()
     lab.start()

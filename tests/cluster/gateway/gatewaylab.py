@@ -16,7 +16,7 @@ def new_lab(run, **more):
         os.rmdir(run.dir)
     run.dir = tempfile.mkdtemp(prefix="hwg-", dir=ROOM)
     os.chmod(run.dir, 0o755)
-    more.setdefault("is_new", run.is_new)
+    more.setdefault("is_sync", run.is_sync)
     return GatewayLab(f"{run.dir}/c", prefix=f"{labs.own_prefix()}{SHARED['n']}", **more)
 
 

@@ -1,6 +1,6 @@
 """A new primary is lost before any other server has its timeline.
 
-Only asynchronous commits let a primary write alone, hence is_new=False.
+Only asynchronous commits let a primary write alone, hence is_sync=False.
 """
 import re
 import shutil
@@ -14,7 +14,7 @@ REFUSED = 4
 
 def lose_new_primary(run, write, **more):
     """n2 takes over from n1, serves no standby, writes, and loses its power."""
-    lab = run.cluster(failover="auto", **more, is_new=False)
+    lab = run.cluster(failover="auto", **more, is_sync=False)
     n1, n2, n3 = lab.nodes
     w = run.writers(lab)
     cut_wal(n2, n1)

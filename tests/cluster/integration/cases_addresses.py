@@ -162,7 +162,7 @@ def one_of_two_members_moves_while_the_primary_serves(run):
 @only_full
 def a_standby_and_a_reader_move_while_a_majority_stays(run):
     """That majority has declared the corrected list before the command is typed."""
-    lab = labs.Lab(f"{run.dir}/c", readers=1, is_new=True)
+    lab = labs.Lab(f"{run.dir}/c", readers=1, is_sync=True)
     run.labs.append(lab)
     lab.up()
     lab.start()

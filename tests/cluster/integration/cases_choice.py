@@ -1,6 +1,6 @@
 """Freeze before choosing: the candidates let go first, then the one with the most WAL wins.
 
-Asynchronous commits (is_new=False) let the standbys differ as far as a scenario wants.
+Asynchronous commits (is_sync=False) let the standbys differ as far as a scenario wants.
 """
 import re
 
@@ -53,7 +53,7 @@ def has_received(lab, node, lsn):
 @scenario
 def the_most_advanced_standby_wins(run):
     """auto: the standby that lags loses against the one that does not; both let go first."""
-    lab = run.cluster(failover="auto", is_new=False)
+    lab = run.cluster(failover="auto", is_sync=False)
     n1, n2, n3 = lab.nodes
     w = run.writers(lab)
     cut_wal(n1, n2)
@@ -81,7 +81,7 @@ def the_most_advanced_standby_wins(run):
 @only_full
 def a_source_that_dies_in_the_middle(run):
     """The declared one lags and fetches; its source dies; it fetches from the next, and opens."""
-    lab = run.cluster(nodes=5, is_new=False)
+    lab = run.cluster(nodes=5, is_sync=False)
     n1, n2, n3, n4, n5 = lab.nodes
     w = run.writers(lab)
     cut_wal(n1, n2)

@@ -1,6 +1,6 @@
 """Acknowledged commits that only some copies have: the best copy wins, or an operator decides.
 
-A commit that no standby has needs the older defaults: is_new=False.
+A commit that no standby has needs asynchronous commits: is_sync=False.
 """
 import signal
 
@@ -40,7 +40,7 @@ def check_rows(node, rows):
 @scenario
 def a_standby_without_the_end_of_an_orderly_stop_waits_for_the_primary(run):
     """The status names the wait and what a switchover would lose; the primary returns with all."""
-    lab = run.cluster(nodes=2, witnesses=1, failover="auto", is_new=False,
+    lab = run.cluster(nodes=2, witnesses=1, failover="auto", is_sync=False,
                       env={"HA_BOOT_GRACE_MS": "0"})
     n1, n2 = lab.databases
     make_table(lab)
@@ -57,7 +57,7 @@ def a_standby_without_the_end_of_an_orderly_stop_waits_for_the_primary(run):
 @scenario
 def a_switchover_typed_beside_a_serving_primary_gives_up_nothing(run):
     """The primary is cut off, and neither its agent nor the operator knows that yet."""
-    lab = run.cluster(nodes=2, witnesses=1, failover="declared", is_new=False,
+    lab = run.cluster(nodes=2, witnesses=1, failover="declared", is_sync=False,
                       env={"HA_LEASE_MS": "10000"})
     n1, n2 = lab.databases
     make_table(lab)
@@ -73,7 +73,7 @@ def a_switchover_typed_beside_a_serving_primary_gives_up_nothing(run):
 @only_full
 def a_reader_gives_the_successor_its_wal(run):
     """Only a member without a vote has received the last commits of a primary that is lost."""
-    lab = labs.Lab(f"{run.dir}/c0", nodes=2, readers=1, witnesses=1, failover="auto")
+    lab = labs.Lab(f"{run.dir}/c0", nodes=2, readers=1, witnesses=1, failover="auto", is_sync=False)
     run.labs.append(lab)
     lab.up()
     lab.start()
@@ -118,7 +118,7 @@ def a_successor_with_a_damaged_record_is_not_promoted(run):
 @only_full
 def a_successor_whose_damage_shows_only_in_its_promotion_acknowledges_nothing(run):
     """A reader blocks its replay. tests/cluster/fence shows that the fence obeys the position."""
-    lab = run.cluster(failover="auto", is_new=False)
+    lab = run.cluster(failover="auto", is_sync=False)
     n1, n2, _ = lab.nodes
     make_table(lab)
     n1.sql("CREATE TABLE held (i int)")
@@ -167,7 +167,7 @@ def a_plan_names_the_logical_slots_that_are_lost(run):
 @scenario
 def only_a_command_after_the_loss_promotes_a_standby_that_lacks_commits(run):
     """Neither a switchover that was waiting nor HA_FAILOVER=auto, set in the outage, agrees."""
-    lab = run.cluster(nodes=2, witnesses=1, failover="declared", is_new=False,
+    lab = run.cluster(nodes=2, witnesses=1, failover="declared", is_sync=False,
                       env={"HA_BOOT_GRACE_MS": "0"})
     n1, n2 = lab.databases
     make_table(lab)

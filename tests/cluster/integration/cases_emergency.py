@@ -7,7 +7,7 @@ from harness import check, scenario
 
 
 def new_installation(run, **more):
-    lab = labs.Lab(f"{run.dir}/c", is_new=True, lease_ms=4000, **more)
+    lab = labs.Lab(f"{run.dir}/c", lease_ms=4000, **more)
     run.labs.append(lab)
     lab.up()
     lab.start()

@@ -1,6 +1,6 @@
 """Switchover, failover, fencing: the primary dies, freezes, is cut off, hands over.
 
-Synchronous commits would hide a broken fence or handover, so those are tried with is_new=False.
+Synchronous commits would hide a broken fence or handover, so those are tried with is_sync=False.
 """
 import os
 import signal
@@ -19,7 +19,7 @@ def declare(lab, node):
 def switchovers_in_a_row_lose_nothing(run):
     """Switchovers under 8 writers, the role going around: no acknowledged write is missing.
     Each costs one start of a server, and no other program."""
-    lab = run.cluster(is_new=False)
+    lab = run.cluster(is_sync=False)
     w = run.writers(lab)
     before = {node: len(node.log_text()) for node in lab.nodes}
     for node in lab.nodes:
@@ -105,7 +105,7 @@ def fail_over(run, deed, undo=lambda lab: None, failover="auto", **more):
 def postmaster_killed(run):
     """kill -9 of the primary's postmaster, auto: another takes over, nothing is lost."""
     lab, acks, _, _ = fail_over(run, lambda lab, n: n.kill_postmaster(),
-                                env={"HA_LAST_MILE_MS": "60000"}, is_new=False)
+                                env={"HA_LAST_MILE_MS": "60000"}, is_sync=False)
     check(not labs.lost(acks, lab), "acknowledged writes are lost")
 
 
@@ -144,10 +144,10 @@ def node_powered_off(run):
               undo=lambda lab: [n.start() for n in lab.nodes if n.init is None])
 
 
-def cut_holds(run, one_way, is_new=False):
+def cut_holds(run, one_way, is_sync=False):
     """The cut primary stops within its lease; nobody answers before; it heals."""
     _, acks, at, last = fail_over(run, lambda lab, n: lab.cut(n, one_way=one_way),
-                                  undo=lambda lab: lab.heal(), is_new=is_new)
+                                  undo=lambda lab: lab.heal(), is_sync=is_sync)
     check(last - at <= 2_200_000_000,
           f"the cut primary acknowledged {(last - at) / 1e6:.0f} ms after the cut, lease 2000 ms")
     run.note(f"last acknowledgement of the cut primary: {(last - at) / 1e6:.0f} ms after the cut")
@@ -163,7 +163,7 @@ def primary_cut_off(run):
 @scenario
 def a_new_installation_loses_nothing_in_a_partition(run):
     """The gateway still reaches the old primary."""
-    cut_holds(run, None, is_new=True)
+    cut_holds(run, None, is_sync=True)
 
 
 @scenario
@@ -181,7 +181,7 @@ def primary_cut_off_one_way_in(run):
 @scenario
 def answers_that_come_late_make_no_lease(run):
     """Grants reach the primary's frozen agent; when it wakes, another reigns: they are void."""
-    lab = run.cluster(lease_ms=4000, is_new=False)
+    lab = run.cluster(lease_ms=4000, is_sync=False)
     n1, n2, _ = lab.nodes
     w = run.writers(lab)
     lab.cut(n1, one_way="in")  # a question each second gets out, and no answer in
@@ -207,7 +207,7 @@ def answers_that_come_late_make_no_lease(run):
 @scenario
 def declared_policy_promotes_nobody_by_itself(run):
     """A dead primary under `declared`: writes wait; a declaration promotes; the old one follows."""
-    lab = run.cluster(is_new=False)
+    lab = run.cluster(is_sync=False)
     n1, n2, _ = lab.nodes
     w = run.writers(lab)
     lab.cut(n1)
@@ -228,7 +228,7 @@ def declared_policy_promotes_nobody_by_itself(run):
 @scenario
 def the_status_says_how_to_have_a_primary_again(run):
     """`declared`, the primary dies, then the next one cannot start: what status says ends both."""
-    lab = run.cluster(is_new=False)
+    lab = run.cluster(is_sync=False)
     n1 = lab.wait_primary()
     w = run.writers(lab)
     labs.wait_for("exit status 0 with a primary", lambda: lab.hactl("status").returncode == 0)
@@ -333,7 +333,7 @@ def two_members_primary_dies(run):
 @scenario
 def a_hand_promoted_replica_is_put_down(run):
     """pg_promote() by hand on a replica: it acknowledges nothing, and is rebuilt."""
-    lab = run.cluster(is_new=False)
+    lab = run.cluster(is_sync=False)
     n2 = lab.nodes[1]
     w = run.writers(lab)
     n2.exec("setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "psql", "-h",
@@ -353,6 +353,6 @@ def agent_frozen(run):
     def undo(lab):
         for n in lab.nodes:
             n.kill_agent(signal.SIGCONT)
-    _, _, at, last = fail_over(run, deed, undo, is_new=False)
+    _, _, at, last = fail_over(run, deed, undo, is_sync=False)
     check(last - at <= 2_200_000_000,
           f"acknowledged {(last - at) / 1e6:.0f} ms after the freeze, lease 2000 ms")

@@ -1,6 +1,6 @@
 """A lease that runs out for a while costs the sessions, and not the server.
 
-A short lease lets sessions wait, and synchronous commits hide a broken fence: is_new=False.
+A short lease lets sessions wait, and synchronous commits hide a broken fence: is_sync=False.
 """
 import os
 import signal
@@ -38,7 +38,7 @@ def connect(lab, hosts):
 @scenario
 def a_lapse_cuts_the_clients_and_keeps_the_server(run):
     """The agent stands still. The guardian cuts the clients alone, and so does the module."""
-    lab = run.cluster(is_new=False, env=PATIENT)
+    lab = run.cluster(is_sync=False, env=PATIENT)
     n1 = lab.nodes[0]
     w = run.writers(lab)
     server, took = n1.postmaster(), []
@@ -81,7 +81,7 @@ def a_commit_that_waits_in_a_lapse_is_not_shown(run):
 @only_full
 def clients_pass_by_a_server_in_a_lapse(run):
     """It is cut off, and first in their list. It is ended when it learns of its successor."""
-    lab = run.cluster(failover="auto", is_new=False, env=PATIENT)
+    lab = run.cluster(failover="auto", is_sync=False, env=PATIENT)
     n1 = lab.nodes[0]
     w = run.writers(lab)
     server = n1.postmaster()

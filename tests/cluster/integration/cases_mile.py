@@ -1,6 +1,6 @@
 """The last mile: the primary's server dies with acknowledged writes that no standby has.
 
-Only asynchronous commits leave such writes, hence is_new=False.
+Only asynchronous commits leave such writes, hence is_sync=False.
 """
 import json
 import os
@@ -70,7 +70,7 @@ def a_killed_postmaster_loses_nothing(run):
     archive = f"{run.dir}/archive"
     os.mkdir(archive)
     os.chmod(archive, 0o777)
-    lab = run.cluster(failover="auto", is_new=False, env={**ENV, "POSTGRESQL_CONF": (
+    lab = run.cluster(failover="auto", is_sync=False, env={**ENV, "POSTGRESQL_CONF": (
         f"archive_mode=on|archive_command=test ! -e {archive}/down && cp %p {archive}/%f")})
     said = lab.hactl("guarantee").stdout
     check("unless only the PostgreSQL process crashes" in said and "may lose" in said, said)
@@ -90,7 +90,7 @@ def a_killed_postmaster_loses_nothing(run):
 @only_full
 def a_process_that_the_kernel_kills_loses_nothing(run):
     """Out of memory, the kernel takes a child of the postmaster; the whole server ends with it."""
-    lag = Lag(run.cluster(failover="auto", is_new=False, env=ENV))
+    lag = Lag(run.cluster(failover="auto", is_sync=False, env=ENV))
     lag.old.process("background writer").kill()
     labs.wait_for("the server to end", lambda: not lag.postmaster.alive())
     lag.release()
@@ -100,7 +100,7 @@ def a_process_that_the_kernel_kills_loses_nothing(run):
 @only_full
 def a_hung_server_loses_nothing_once_it_is_killed(run):
     """SIGSTOP of the postmaster: its agent kills it, and hands its WAL over."""
-    lag = Lag(run.cluster(failover="auto", is_new=False, env={**ENV, "HA_SICK_MS": "3000"}))
+    lag = Lag(run.cluster(failover="auto", is_sync=False, env={**ENV, "HA_SICK_MS": "3000"}))
     lag.postmaster.kill(signal.SIGSTOP)
     lag.release()
     lag.check_nothing_lost(run)
@@ -110,7 +110,7 @@ def a_hung_server_loses_nothing_once_it_is_killed(run):
 @only_full
 def a_stop_that_cannot_be_clean_loses_nothing(run):
     """The server dies while its agent is being stopped: the agent stays for the last mile."""
-    lag = Lag(run.cluster(failover="auto", is_new=False, env=ENV))
+    lag = Lag(run.cluster(failover="auto", is_sync=False, env=ENV))
     lag.postmaster.kill(signal.SIGSTOP)
     lag.release()
     lag.old.agent.kill(signal.SIGTERM)
@@ -123,7 +123,7 @@ def a_stop_that_cannot_be_clean_loses_nothing(run):
 @only_full
 def a_slow_stop_is_waited_for_and_a_killed_one_hands_over(run):
     """A switchover's sessions end one a second, the last one never: no crash recovery follows."""
-    lab = run.cluster(failover="declared", is_new=False)
+    lab = run.cluster(failover="declared", is_sync=False)
     old = wait_settled(lab)
     new = next(n for n in lab.databases if n is not old)
     for _ in range(45):
@@ -150,7 +150,7 @@ def a_slow_stop_is_waited_for_and_a_killed_one_hands_over(run):
 @only_full
 def a_server_that_dies_of_a_full_disk_loses_nothing(run):
     """Its disk has no byte left, and the WAL ends with a torn record."""
-    lab = run.cluster(failover="auto", is_new=False, env=ENV, start=False)
+    lab = run.cluster(failover="auto", is_sync=False, env=ENV, start=False)
     small_disk(lab.nodes[0], 400)
     lab.start()
     wait_ballast(wait_settled(lab))
@@ -166,7 +166,7 @@ def a_server_that_dies_of_a_full_disk_loses_nothing(run):
 @only_full
 def what_the_last_mile_leaves_is_said(run):
     """HA_LAST_MILE is too small: status, history, log and metric say how much is lost."""
-    lab = run.cluster(failover="auto", is_new=False,
+    lab = run.cluster(failover="auto", is_sync=False,
                       env={**ENV, "HA_LAST_MILE": "1MB", "HA_MAX_LAG": "0"})
     lag = Lag(lab)
     lag.kill()
@@ -184,7 +184,7 @@ def what_the_last_mile_leaves_is_said(run):
 @only_full
 def max_lag_judges_what_the_last_mile_leaves(run):
     """More than HA_MAX_LAG would be lost: nobody is appointed until less is."""
-    lab = run.cluster(failover="auto", is_new=False,
+    lab = run.cluster(failover="auto", is_sync=False,
                       env={**ENV, "HA_LAST_MILE": "1MB", "HA_MAX_LAG": "4MB"})
     Lag(lab).kill()
     labs.wait_for("rule 241", lambda: any("rule=241" in n.log_text() for n in lab.nodes), 60)

@@ -130,7 +130,7 @@ def add_matrix(witnesses, failover, sync):
     def matrix(run):
         lab = run.cluster(nodes=3 - witnesses, witnesses=witnesses, failover=failover,
                           env={"HA_SYNC": sync, "HA_LOG_LEVEL": "info"},
-                          is_new=(failover, sync) == ("auto", "on" if witnesses else "quorum"))
+                          is_sync=(failover, sync) == ("auto", "on" if witnesses else "quorum"))
         # The two standbys of three databases are alike.
         cells = list(itertools.product(FAULTS, ROLES[1:2 + witnesses]))
         random.Random(f"{matrix.__name__} {os.environ.get('HAWSER_SEED', 0)}").shuffle(cells)
@@ -174,7 +174,7 @@ def a_broken_link_is_named_and_moves_the_leadership(run):
 @scenario
 def a_primary_with_a_closed_port_gives_way_and_loses_nothing(run):
     """Asynchronous commits that no standby has got reach the successor through the agents."""
-    lab = run.cluster(is_new=False, env={"HA_SICK_MS": "3000"})
+    lab = run.cluster(is_sync=False, env={"HA_SICK_MS": "3000"})
     n1 = lab.primary()
     n1.sql("CREATE TABLE t (i int)")
     for n in lab.nodes[1:]:

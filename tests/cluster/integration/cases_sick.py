@@ -1,6 +1,6 @@
 """Sick servers: hung, stopped, on a full, read-only or lost disk; and those that are only slow.
 
-Synchronous commits would hide a broken handover, so that is tried on the older defaults.
+Synchronous commits would hide a broken handover, so that is tried on asynchronous commits.
 """
 import os
 import signal
@@ -195,7 +195,7 @@ def a_full_tablespace_and_a_wraparound_are_named(run):
 
 
 def disk_fills(run, leave_mb):
-    lab = run.cluster(failover="auto", is_new=False, env=ENV, start=False)
+    lab = run.cluster(failover="auto", is_sync=False, env=ENV, start=False)
     n1 = lab.nodes[0]
     small_disk(n1, 900)
     lab.start()

@@ -1,6 +1,6 @@
 """Agents that are told to end: a rolling update costs next to nothing, and loses nothing.
 
-Synchronous commits would hide a broken handover, so that is tried on the older defaults.
+Synchronous commits would hide a broken handover, so that is tried on asynchronous commits.
 """
 import os
 import signal
@@ -14,7 +14,7 @@ AWAY_S = 3  # between a container's end and its successor's start
 
 def roll(run, failover):
     """Each agent is stopped (SIGTERM) and started in turn under 8 writers."""
-    lab = run.cluster(failover=failover, lease_ms=LEASE_MS, is_new=failover == "auto")
+    lab = run.cluster(failover=failover, lease_ms=LEASE_MS, is_sync=failover == "auto")
     w = run.writers(lab)
     outages, stops = [], []
     for n in lab.nodes:

@@ -1,6 +1,6 @@
 """Agents that are told to stop take turns. When all are told to, the primary stops first.
 
-Synchronous commits would hide a broken handover, so that is tried on the older defaults.
+Synchronous commits would hide a broken handover, so that is tried on asynchronous commits.
 """
 import signal
 import threading
@@ -65,7 +65,7 @@ def a_witness_takes_its_turn_too(run):
 @scenario
 def after_a_shutdown_of_all_the_only_standby_has_every_commit(run):
     """The standby is told first, and the primary boots last."""
-    lab = run.cluster(nodes=2, witnesses=1, failover="auto", is_new=False,
+    lab = run.cluster(nodes=2, witnesses=1, failover="auto", is_sync=False,
                       env={"HA_BOOT_GRACE_MS": "600000"})
     primary, standby, witness = lab.nodes
     w = run.writers(lab)

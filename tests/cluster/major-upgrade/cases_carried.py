@@ -68,7 +68,7 @@ def a_subscription_goes_on_where_it_was(run):
 @scenario
 def a_schema_that_the_new_version_rejects_stops_nothing(run):
     """As in some imported clusters, the agent's superuser is not the role of initdb."""
-    lab = up.cluster(run, nodes=1, is_new=True)
+    lab = up.cluster(run, nodes=1, is_sync=True)
     n1 = lab.nodes[0]
     n1.sql("CREATE ROLE other SUPERUSER; SET SESSION AUTHORIZATION other;"
            " ALTER ROLE postgres RENAME TO founder; CREATE ROLE postgres SUPERUSER LOGIN;"

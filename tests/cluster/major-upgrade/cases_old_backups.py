@@ -78,7 +78,7 @@ def backups_from_before_an_upgrade_are_restored_until_it_is_finished(run):
     os.chmod(f"{gate}/pgbackrest", 0o755)
     env = {"PATH": f"{gate}:{os.environ['PATH']}", "POSTGRES_INITDB_ARGS": "--wal-segsize=1",
            "HA_SHORT_LEASE_MS": "0"}
-    lab = up.cluster(run, old=old, new=new, is_new=True,
+    lab = up.cluster(run, old=old, new=new, is_sync=True,
                      env={**env, "HA_BACKUP": repository, "HA_BACKUP_KEEP": "1"})
     n1, n2, n3 = lab.nodes
     last_job = wait_result(n1, "drill")
@@ -128,7 +128,7 @@ def backups_from_before_an_upgrade_are_restored_until_it_is_finished(run):
 
     for n in lab.nodes:
         n.power_off()
-    restored = up.make(f"{run.dir}/c1", old=old, new=new, nodes=2, is_new=True, env={
+    restored = up.make(f"{run.dir}/c1", old=old, new=new, nodes=2, is_sync=True, env={
         **env, "HA_PG_MAJOR": "", "HA_RESTORE_FROM": f"{repository}-copy", "HA_RESTORE_TO": before})
     run.labs.append(restored)
     restored.up()

@@ -25,7 +25,7 @@ def check_nothing_is_noted(node):
 @scenario
 def an_upgrade_runs_no_login_trigger_and_no_background_worker(run):
     """The database's own setting outranks the server's. The test's sessions come over TCP."""
-    lab = up.cluster(run, nodes=1, old=17, new=18, is_new=True,
+    lab = up.cluster(run, nodes=1, old=17, new=18, is_sync=True,
                      env={"POSTGRESQL_CONF": "shared_preload_libraries=pg_prewarm"})
     n1 = lab.nodes[0]
     note_each(n1, "login", "inet_client_addr() IS NULL")
@@ -41,7 +41,7 @@ def an_upgrade_runs_no_login_trigger_and_no_background_worker(run):
 
 @only_full
 def a_subscription_is_carried_over_without_an_event_trigger(run):
-    lab = up.cluster(run, nodes=1, old=OLD, is_new=True)
+    lab = up.cluster(run, nodes=1, old=OLD, is_sync=True)
     n1 = lab.nodes[0]
     n1.sql("CREATE SUBSCRIPTION feed CONNECTION 'host=/nonexistent' PUBLICATION p"
            " WITH (connect = false)", "ALTER SUBSCRIPTION feed ENABLE", database="shop")

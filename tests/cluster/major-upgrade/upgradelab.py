@@ -92,7 +92,7 @@ def make(directory, old=OLD, new=NEW, env=None, kind=labs.Lab, **more):
 
 def cluster(run, is_data_mounted=False, **more):
     """A running one, with the database shop."""
-    lab = make(f"{run.dir}/c{len(run.labs)}", **{"is_new": run.is_new, **more})
+    lab = make(f"{run.dir}/c{len(run.labs)}", **{"is_sync": run.is_sync, **more})
     run.labs.append(lab)
     for n in lab.nodes:
         n.is_data_mounted = is_data_mounted

@@ -33,7 +33,8 @@ def found(run, checkout, gateways=0):
     """Commits wait for a standby, so that no failover may lose any."""
     repository = make_repository(run)
     lab = GatewayLab(f"{run.dir}/c", gateways=gateways, failover="auto", env={
-        "HA_SYNC": "on", "HA_BACKUP": repository, "POSTGRES_INITDB_ARGS": "--wal-segsize=1"})
+        "HA_SYNC": "on", "HA_BACKUP": repository, "POSTGRES_INITDB_ARGS": "--wal-segsize=1"},
+                     is_sync=False)
     run.labs.append(lab)
     release.use(lab, checkout)
     lab.hapool = f"{checkout}/build/tools/hapool/hapool"

@@ -64,7 +64,8 @@ def test_clients_see_the_same_after_an_update(place, commit):
     checkout = release.tree(commit)
     lab = gateways.GatewayLab(
         f"{place.dir}/c", nodes=2, lease_ms=6000, env=variables(checkout, "database"),
-        pgpool_env=variables(checkout, "pgpool") | {"PGPOOL_NUM_INIT_CHILDREN": str(SESSIONS)})
+        pgpool_env=variables(checkout, "pgpool") | {"PGPOOL_NUM_INIT_CHILDREN": str(SESSIONS)},
+        is_sync=False)
     place.labs.append(lab)
 
     def start(tree):

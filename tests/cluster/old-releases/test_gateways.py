@@ -13,7 +13,7 @@ from harness import wait_for
 def test_gateways_of_both_releases_follow_side_by_side(place, agents):
     checkout = release.tree()
     lab = gateways.GatewayLab(f"{place.dir}/c", gateways=2, lease_ms=4000, failover="auto",
-                              env={"HA_SYNC": "on"})
+                              env={"HA_SYNC": "on"}, is_sync=False)
     place.labs.append(lab)
     if agents == "old":
         release.use(lab, checkout)

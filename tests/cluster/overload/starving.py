@@ -248,7 +248,7 @@ def starve(directory, seconds, n_hogs=None, is_urgent=True, short_lease_ms=0, ph
         except (OSError, labs.LabError) as e:
             raise Skip(f"it needs control groups and a loop device: {e}") from None
         is_swapping = has_swap(directory, undo)
-        lab = labs.Lab(mount, is_new=True, env={"HA_LOG_LEVEL": "info",
+        lab = labs.Lab(mount, env={"HA_LOG_LEVEL": "info",
                                                 "HA_SHORT_LEASE_MS": str(short_lease_ms)})
         undo.callback(lab.down)
         lab.up()

@@ -20,7 +20,7 @@ GIVES_UP = ("hactl accept", "--force")
 def busy_year(run, **env):
     if not disks.are_available():
         raise Skip("this machine has no loop devices")
-    lab = GatewayLab(f"{run.dir}/c0", is_new=True, env={"HA_LOG_LEVEL": "info", **env})
+    lab = GatewayLab(f"{run.dir}/c0", is_sync=True, env={"HA_LOG_LEVEL": "info", **env})
     run.labs.append(lab)
     lab.up()
     year = aged.Year(lab)

@@ -57,7 +57,7 @@ def change_settings(lab, primary):
 @scenario
 def routine_commands_work_on_a_new_installation(run):
     lab, receiver = findingslab.cluster(run, [f"json+{findingslab.MOCK}/json/all"], gateways=1,
-                                        bouncers=1, is_new=True)
+                                        bouncers=1, is_sync=True)
     n1, n2, _ = lab.nodes
     with mock.patch.dict(os.environ, lab.secrets_env("superuser")):
         inspect_cluster(lab, n1)

@@ -120,7 +120,7 @@ def test_every_program_and_module_has_its_sanitizers(build):
 def test_reports_arrive_from_the_guardian_and_from_postgresql(victim, sanitizer, sanitizers, place):
     """Both run as another user, and with only the variables that the agent gives them. Each needs
     its own cluster, because the guardian exits when PostgreSQL crashes."""
-    node, = place.cluster(nodes=1, is_new=False).nodes
+    node, = place.cluster(nodes=1, is_sync=False).nodes
     if victim == "haguard":
         process, = (labs.Process(pid) for pid in labs.descendants(node.agent.pid)
                     if read(f"/proc/{pid}/comm") == "haguard\n")

@@ -16,7 +16,7 @@ RELAY = """table ip relay {
 
 def gateway_lab(run, nodes):
     lab = GatewayLab(f"{run.dir}/c", gateways=0, bouncers=1, nodes=nodes, lease_ms=10000,
-                     is_new=True)
+                     is_sync=True)
     run.labs.append(lab)
     lab.up()
     return lab, lab.bouncers[0]

@@ -188,7 +188,7 @@ def give_to_gateway(rotation, gateway):
 def gateways_follow_a_rotation(run):
     """Both kinds, with a new login for each write; they never have two generations themselves."""
     lab = gateways.GatewayLab(f"{run.dir}/c0", gateways=1, bouncers=1, lease_ms=CALM["lease_ms"],
-                              is_new=True, env=CALM["env"])
+                              is_sync=True, env=CALM["env"])
     run.labs.append(lab)
     lab.up()
     pgpool, bouncer = both = lab.gateways + lab.bouncers
@@ -249,7 +249,7 @@ def a_weak_password_and_a_removed_variable_stop_no_existing_cluster(run):
     """All other secrets are derived from the password, and change while all agents are stopped."""
     derived = {f"{variable}_FILE": "" for name, (variable, _) in labs.SECRETS.items()
                if name != "superuser"}
-    lab = run.cluster(nodes=2, is_new=False, env=derived)
+    lab = run.cluster(nodes=2, is_sync=False, env=derived)
     lab.nodes[0].sql("CREATE TABLE kept AS SELECT 7 AS n")
     for node in reversed(lab.nodes):
         node.stop_agent()

@@ -97,7 +97,7 @@ def send_control(lab, capture, texts):
 def a_whole_life_shows_nothing_on_the_wire(run):
     """Commits are asynchronous, so that the old primary has a row for pg_rewind to remove."""
     lab = gateways.GatewayLab(f"{run.dir}/c", nodes=2, witnesses=1, bouncers=1, lease_ms=4000,
-                              is_new=True, failover="declared", env={"HA_SYNC": "off"})
+                              is_sync=True, failover="declared", env={"HA_SYNC": "off"})
     run.labs.append(lab)
     lab.hactl_scheme = "https"
     lab.up()

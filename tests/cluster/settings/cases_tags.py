@@ -106,7 +106,7 @@ def check_refusals(run, a, b):
 
 @scenario
 def a_reader_can_be_kept_from_reads_and_delayed(run):
-    lab = labs.Lab(f"{run.dir}/c", nodes=3, readers=1, is_new=True)
+    lab = labs.Lab(f"{run.dir}/c", nodes=3, readers=1, is_sync=True)
     run.labs.append(lab)
     lab.up()
     lab.start()

@@ -26,7 +26,7 @@ class Import:
     """`lab` has the members, `sources` are on its switch, and `whole` has both. Nothing runs."""
 
     def __init__(self, run, members=1, sources=1, make=labs.Node, **env):
-        self.lab = lab = labs.Lab(f"{run.dir}/c{len(run.labs)}", nodes=members)
+        self.lab = lab = labs.Lab(f"{run.dir}/c{len(run.labs)}", nodes=members, is_sync=False)
         self.sources = [make(lab, 7 + i) for i in range(sources)]
         self.source, self.member = self.sources[0], lab.nodes[0]
         self.bin = labs.BIN

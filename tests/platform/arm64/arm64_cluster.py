@@ -24,7 +24,7 @@ def check_programs_are_arm64(lab):
 
 
 def start_cluster(run):
-    lab = gateways.GatewayLab(f"{run.dir}/c", bouncers=1, is_new=True, lease_ms=LEASE_MS,
+    lab = gateways.GatewayLab(f"{run.dir}/c", bouncers=1, is_sync=True, lease_ms=LEASE_MS,
                               env=SLOW_MACHINE, pgpool_env=FEW_PROCESSES)
     run.labs.append(lab)
     run.gateways[lab] = lab.gateways[0]

@@ -38,7 +38,7 @@ class Stack:
 
     def __init__(self, lab):
         self.lab = lab
-        self.failover = labs.FAILOVER
+        self.failover = "declared"
         self.primary = lab.nodes[0]
         self.members = list(lab.nodes)
         self.env = {}

@@ -222,27 +222,8 @@ the_least_environment_gives_the_documented_defaults(void **state)
     assert_int_not_equal(config.uid, 0);
 }
 
-/* The column for three databases. */
 static void
-add_starting_settings(void)
-{
-    FILE *file = fopen(SOURCE_ROOT "/deploy/starting-settings", "re");
-    char line[256];
-    char name[64];
-    char value[64];
-
-    assert_non_null(file);
-    while (fgets(line, sizeof line, file) != NULL) {
-        if (line[0] != '#' && sscanf(line, "%*s %63s %63s", name, value) == 2 &&
-            strcmp(value, "-") != 0) {
-            assert_int_equal(setenv(name, value, 1), 0);
-        }
-    }
-    assert_int_equal(fclose(file), 0);
-}
-
-static void
-the_owners_world_of_the_simulator_has_the_settings_of_a_new_installation(void **state)
+the_owners_world_of_the_simulator_has_the_default_settings(void **state)
 {
     size_t n_rows;
     const struct config_variable *rows = config_variables(&n_rows);
@@ -253,7 +234,6 @@ the_owners_world_of_the_simulator_has_the_settings_of_a_new_installation(void **
     write_program("haguard");
     write_program("postgres");
     set_env((const char *const[]){GOOD, "HA_LIB_DIR=%D", "HA_PG_BIN=%D", NULL});
-    add_starting_settings();
     if (config_from_env(&config, NULL, &err) != HA_OK) {
         fail_msg("refused: %s", err.text);
     }
@@ -267,11 +247,11 @@ the_owners_world_of_the_simulator_has_the_settings_of_a_new_installation(void **
         if (memcmp((const char *)&config.core + at,
                    (const char *)&OWNER_SETTINGS + at,
                    v->field.size) != 0) {
-            fail_msg("tests/sim/owner_settings.h has another %s than a new installation", v->name);
+            fail_msg("tests/sim/owner_settings.h has another %s than the default", v->name);
         }
     }
     assert_int_not_equal(n_compared, 0);
-    assert_int_equal(config.core.is_fresh_by_env, OWNER_SETTINGS.is_fresh_by_env);
+    assert_int_equal(config.core.unset, OWNER_SETTINGS.unset);
 }
 
 static void
@@ -897,7 +877,7 @@ main(void)
         cmocka_unit_test(an_unsafe_choice_is_said_at_each_start),
         cmocka_unit_test(a_secret_that_others_can_read_is_told),
         cmocka_unit_test(the_fence_is_on_where_the_module_is_found),
-        cmocka_unit_test(the_owners_world_of_the_simulator_has_the_settings_of_a_new_installation),
+        cmocka_unit_test(the_owners_world_of_the_simulator_has_the_default_settings),
         cmocka_unit_test(a_bad_environment_is_refused_by_name_and_with_what_to_do),
         cmocka_unit_test(every_row_has_what_its_options_need),
         cmocka_unit_test(the_ranges_are_those_that_the_core_counts_on),

@@ -196,6 +196,7 @@ fill(struct command *c, uint8_t more)
     if (c->type == COMMAND_FOUND) {
         c->found.cluster_id = 77;
         c->found.declaration = declare_members(more);
+        c->found.unset = PINS_ALL;
     } else if (c->type == COMMAND_REGISTER) {
         c->member_register.nonce = more;
         c->member_register.level = LEVEL_HIGHEST;

@@ -13,7 +13,7 @@
 #define UNKNOWN_LEVEL 0
 
 /* By level, the first release that supports it. */
-static const char *const FIRST_RELEASES[] = {[9] = "0.5.0"};
+static const char *const FIRST_RELEASES[] = {[9] = "0.5.0", [10] = "0.7.0"};
 
 _Static_assert(HA_COUNT_OF(FIRST_RELEASES) == LEVEL_CURRENT + 1, "a new level needs its release");
 
