@@ -32,6 +32,7 @@ PSQL_NO_SESSION = 2  # its exit status when there was no session, or it broke
 BIN = os.path.dirname(PSQL)
 PG_MAJOR = int(BIN.split("/")[-2]) if BIN else 0  # what an agent finds here, too
 DATABASE, WITNESS = shipped.environment("database"), shipped.environment("witness")
+REMOVES = re.compile(r"members (remove|replace) |expel |diverged discard ")
 LEASE_MS = int(shipped.default("HA_LEASE_MS"))
 SILENCE = ("priority", "1")  # the routing rule of a node without power
 PF_EXITING = 4  # among the flags of /proc/PID/stat
@@ -600,7 +601,10 @@ class Lab:
         for n in self.nodes:
             n.start()
 
-    def hactl(self, *args, check=False, seconds=60, **more):
+    def hactl(self, *args, check=False, seconds=60, consents=True, **more):
+        """With `consents`, a command that removes a machine or data gets --force."""
+        if consents and "--force" not in args and REMOVES.match(" ".join(map(str, args))):
+            args += ("--force",)
         urls = ",".join(f"{self.hactl_scheme}://{n.ip}:8008" for n in self.nodes)
         return self.client(self.hactl_path, "--url", urls, *args, check=check,
                            timeout=seconds + 30, **more,

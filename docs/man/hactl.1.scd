@@ -35,7 +35,9 @@ variable *HA_SCOPE*.
 In a terminal, *hactl* asks for confirmation before a switchover or a forced recovery, and
 before the commands *restart*, *reload*, *reinit*, *flush*, *expel* and *edit-config*. Add
 *--force* to skip the question. If standard input or standard error is not a terminal, for
-example in a script, *hactl* does not ask.
+example in a script, *hactl* does not ask. It then refuses *members remove*,
+*members replace*, *expel* and *diverged discard* unless you add *--force*, because they
+remove a machine or data.
 
 # COMMANDS
 
@@ -1310,10 +1312,11 @@ All commands accept these options. A command refuses any other option unless it 
 	The maximum total time to wait (default: 60).
 
 *--force*
-	Do not ask for confirmation. This option is required by `accept` and `failover *--dead*`,
-	which can lose data, and it allows `promote-cluster` and `demote-cluster` to lose data. It
-	also lets `declare` record a lower `*--number*`, and lets `restart *--at*` replace a
-	scheduled restart.
+	Do not ask for confirmation. In a script, `members remove`, `members replace`, `expel` and
+	\`diverged discard` need this option. It is always required by `accept` and `failover
+	*--dead*`, which can lose data, and it allows `promote-cluster` and `demote-cluster` to
+	lose data. It also lets `declare` record a lower `*--number*`, and lets `restart *--at*`
+	replace a scheduled restart.
 
 *--color* auto|always|never
 	When to use colors in the output.

@@ -37,6 +37,7 @@ def paste(lab, command):
     """Through a shell, which has hactl as a database's container has. -> what it has printed"""
     urls = ",".join(f"{lab.hactl_scheme}://{n.ip}:8008" for n in lab.nodes)
     hactl = f'hactl() {{ {shlex.quote(lab.hactl_path)} --url {urls} "$@"; }}'
+    command += " --force" if labs.REMOVES.match(command.removeprefix("hactl ")) else ""
     done = lab.client("sh", "-c", f"{hactl}; {command}", check=False, timeout=300,
                       env={**os.environ, **lab.secrets_env(*SECRETS)})
     check(done.returncode == 0, f"{command}: {done.stdout}{done.stderr}")

@@ -156,6 +156,7 @@ hactl_run(int argc, char **argv, FILE *out, FILE *err_out)
     enum exit_status status = EXIT_USAGE;
 
     memset(&c, 0, sizeof c);
+    c.argv = argv + 1;
     c.out = out;
     c.err = err_out;
     command_name_set(environment_or("HACTL_AS", NULL));

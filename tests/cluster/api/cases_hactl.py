@@ -209,6 +209,11 @@ def at_a_terminal_a_deed_waits_for_a_yes(run):
         terminal.wait(question)
         terminal.type("\n", "aborted")
         check(terminal.end() == 1, f"{words}: the exit status after a no")
+    for words in (["expel", a.name], ["members", "remove", a.name, "--wait"],
+                  ["members", "replace", a.name, "192.0.2.99"]):
+        done = lab.hactl(*words, consents=False)
+        check(done.returncode == 1 and done.stderr.endswith(f" {' '.join(words)} --force\n"),
+              f"{words} in a script: {done.stderr}")
     terminal = Terminal(lab, lab.hactl_path, "restart", a.name, "--timeout", "0.2")
     terminal.wait("no confirmation was entered")
     check(terminal.end() == 1 and state() == before, "something was done without a yes")

@@ -65,7 +65,7 @@ def discard_diverged(stack):
     """A failover in an earlier scenario may have left commits out, which is rightly an alarm."""
     primary = stack.wait_ready()
     for case in json.loads(stack.hactl(primary, "diverged", "--json").stdout):
-        stack.hactl(primary, "diverged", "discard", case["id"])
+        stack.hactl(primary, "diverged", "discard", case["id"], "--force")
 
 
 def timeline(stack, node):

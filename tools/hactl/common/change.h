@@ -38,6 +38,12 @@ bool change_asks(const struct context *c);
 /* Asks, if change_asks(). False, after a message, for any answer but yes within --timeout. */
 bool change_confirm(struct change *ch, const char *fmt, ...) HA_PRINTF(2, 3);
 
+/*
+ * Before a deed that removes data or a machine. False, after a message with the complete command,
+ * if there is neither --force nor a terminal at which change_confirm() can ask.
+ */
+bool change_may_get_consent(const struct context *c, const char *consequence);
+
 /* Says it to one agent after the other until one took it, or refused it. */
 enum exit_status change_post(struct change *ch, const char *path, const json_t *body);
 

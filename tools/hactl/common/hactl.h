@@ -159,6 +159,7 @@ struct agents {
 };
 
 struct context {
+    char **argv; /* as it was typed, without the program's name; it ends with NULL */
     struct options options;
     struct agents agents;
     bool has_color;

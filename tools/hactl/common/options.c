@@ -218,7 +218,7 @@ static const struct option_row ROWS[] = {
     {"json", 'j', NULL, ALL, IN(is_json), "Print the output as JSON."},
     {"url", 'u', "URL[,URL]", ALL, IN(url), "The URLs of the Hawser agents to contact. The default is HA_URL. Without that variable, hactl uses the addresses in PRIMARY_IP, REPLICAS_IP, WITNESS_IPS, READER_IPS and NODE_IP with the port HA_HTTP_PORT, or 127.0.0.1:8008 if none is set."},
     {"timeout", 0, "SECONDS", ALL, BY(take_timeout), "The maximum total time to wait (default: 60)."},
-    {"force", 0, NULL, ALL, IN(is_forced), "Do not ask for confirmation. This option is required by `accept` and `failover --dead`, which can lose data, and it allows `promote-cluster` and `demote-cluster` to lose data. It also lets `declare` record a lower `--number`, and lets `restart --at` replace a scheduled restart."},
+    {"force", 0, NULL, ALL, IN(is_forced), "Do not ask for confirmation. In a script, `members remove`, `members replace`, `expel` and `diverged discard` need this option. It is always required by `accept` and `failover --dead`, which can lose data, and it allows `promote-cluster` and `demote-cluster` to lose data. It also lets `declare` record a lower `--number`, and lets `restart --at` replace a scheduled restart."},
     {"color", 0, "auto|always|never", ALL, BY(take_color), "When to use colors in the output."},
     {"help", 'h', NULL, ALL, IN(wants_help), "List all commands, or show the help of one command."},
     {"version", 'V', NULL, ALL, IN(wants_version), "Print the version of hactl."},

@@ -276,11 +276,12 @@ act(struct change *ch, const json_t *c, const char *action)
     json_t *reply = NULL;
 
     if (strcmp(action, "discard") == 0 &&
-        !change_confirm(ch,
-                        "Permanently delete the %s saved commits with the ID %s from %s?",
-                        picture_number(c, "commits"),
-                        id,
-                        node)) {
+        (!change_may_get_consent(ch->context, "permanently deletes saved commits") ||
+         !change_confirm(ch,
+                         "Permanently delete the %s saved commits with the ID %s from %s?",
+                         picture_number(c, "commits"),
+                         id,
+                         node))) {
         return EXIT_NO;
     }
     json_t *body = json_pack("{s:s, s:s}", "action", action, "id", id);

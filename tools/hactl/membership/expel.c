@@ -89,7 +89,9 @@ say_of_node(struct context *c, const char *path, const char *outcome)
     if (!is_found) {
         return change_report(&ch, EXIT_REFUSED, "");
     }
-    if (!change_confirm(&ch, "Really %s %s?", c->options.verb, address)) {
+    if ((strcmp(c->options.verb, "expel") == 0 &&
+         !change_may_get_consent(c, "removes a machine from the cluster")) ||
+        !change_confirm(&ch, "Really %s %s?", c->options.verb, address)) {
         return EXIT_NO;
     }
     json_t *body = json_pack("{s:s}", "address", address);
