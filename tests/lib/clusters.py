@@ -120,6 +120,9 @@ def unsettled(status, primary, has_canary):
         elif m["kind"] == "database" and m["address"] != primary.ip and (
                 m.get("unfit") or not m["is_streaming"]):
             yield f"{m['address']}: {m.get('unfit') or 'it does not stream'}"
+    is_default = "HA_SYNC" in declared.get("by_default", ())
+    if is_default and 0 < status["sync"]["count"] < status["sync"]["wanted"]:
+        yield "the default of HA_SYNC waits for another standby"
     if not readiness["is_ready"] and not readiness["text"].startswith(NEVER_READY):
         yield readiness["text"]
 

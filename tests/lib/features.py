@@ -35,6 +35,7 @@ TESTS = {
 }
 # ./test ci: what protects most for its time.
 IN_CI = {
+    "safe defaults": ["integration three_machines_with_only_their_addresses_lose_no_commit"],
     "failover after a crash": ["integration a_killed_postmaster_loses_nothing"],
     "failover after the agent's death": ["integration agent_killed"],
     "power cuts that lose what was not synced": [

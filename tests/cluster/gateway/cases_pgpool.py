@@ -54,7 +54,7 @@ def balancing(function):
 
 def in_flight(lab):
     """So many acknowledged rows a crash may lose."""
-    return 0 if "HA_SYNC" in lab.env else 10
+    return 10 if lab.env.get("HA_SYNC") == "off" else 0
 
 
 def on_both(function, first=sharing):

@@ -94,7 +94,7 @@ def fail_over(run, deed, undo=lambda lab: None, failover="auto", **more):
     undo(lab)
     lab.wait_healthy()
     check(lab.wait_primary() is not old, "the old primary took the role back")
-    acks, gone = no_two_primaries_and_none_lost(w, lab, may_lose="HA_SYNC" not in lab.env)
+    acks, gone = no_two_primaries_and_none_lost(w, lab, may_lose=lab.env.get("HA_SYNC") == "off")
     run.note(f"outage {labs.outage_ms(acks, at):.0f} ms, {len(acks)} acknowledged, "
              f"{len(gone)} lost")
     last = max(a.received for a in acks if a.host == old.ip)

@@ -11,6 +11,7 @@ import release
 from harness import ROOT, wait_for
 
 BEFORE_LEVEL_9 = release.RELEASES["0.4.0"]
+MIGRATED = 9  # LEVEL_OLDEST_RUN
 EXIT_LEVEL = 3
 SHORT_GRACE = {"HA_BOOT_GRACE_MS": "5000"}
 
@@ -55,7 +56,8 @@ def rule_of(node):
 
 def check_goes_on(lab, writers):
     clusters.wait_settled(lab)
-    assert mixed.level_is(lab, mixed.LEVEL)
+    assert mixed.level_is(lab, MIGRATED)
+    mixed.release_level(lab, mixed.LEVEL)
     writers.wait_acks(labs.boottime_ns())
     clusters.no_two_primaries_and_none_lost(writers, lab)
 
@@ -144,7 +146,7 @@ def test_the_only_machine_that_is_left_is_recovered_and_then_migrated(place):
     wait_for("the recovery", lambda: lab.hactl(
         "recover", n1.ip, "--force", "--dead", dead, seconds=120).returncode == 0, 60, every=1)
     assert lab.wait_primary(n1).sql("SELECT count(*) FROM kept") == "1"
-    assert n1.status()["level"]["in_force"] == mixed.LEVEL
+    assert n1.status()["level"]["in_force"] == MIGRATED
 
 
 @pytest.mark.parametrize("commit", [BEFORE_LEVEL_9, release.FIRST], ids=["heard", "not heard"])
@@ -159,7 +161,7 @@ def test_nobody_replaces_a_primary_that_still_runs_the_old_release(place, commit
         node.stop_agent()
         node.start()
     if commit == release.FIRST:
-        wait_for("the level", lambda: standbys[0].status()["level"]["in_force"] == mixed.LEVEL, 60)
+        wait_for("the level", lambda: standbys[0].status()["level"]["in_force"] == MIGRATED, 60)
     else:
         wait_for("both to wait", lambda: all(rule_of(n) == 278 for n in standbys))
         writers.wait_acks(labs.boottime_ns())

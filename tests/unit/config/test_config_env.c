@@ -630,7 +630,7 @@ static const struct {
     {{GOOD, "HA_ON_STOP=now"}, "HA_ON_STOP=now: unknown value. Use one of: handover, stop"},
     {{GOOD, "POSTGRES_INITDB_WALDIR=/wal"}, "POSTGRES_INITDB_WALDIR=/wal: not supported"},
     {{GOOD, "POSTGRES_HOST_AUTH_METHOD=trust"}, "POSTGRES_HOST_AUTH_METHOD=trust: unknown value. Use one of: scram-sha-256, md5"},
-    {{GOOD, "HA_SYNC_COUNT=1"}, "HA_SYNC_COUNT=1: it has no effect without HA_SYNC"},
+    {{GOOD, "HA_SYNC=off", "HA_SYNC_COUNT=1"}, "HA_SYNC_COUNT=1: it has no effect with HA_SYNC=off"},
     {{GOOD, "HA_SYNC=on", "HA_SYNC_COUNT=3"}, "HA_SYNC_COUNT=3: "},
     {{GOOD, "HA_JOIN=on", "HA_SYNC=strict", "HA_SYNC_COUNT=3"}, "HA_SYNC_COUNT=3: "},
     {{GOOD, "HA_SYNC=strict", "HA_SYNC_COUNT=0"}, "HA_SYNC_COUNT=0"},
