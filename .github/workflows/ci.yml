@@ -32,7 +32,7 @@ jobs:
       # With cgroup v2, the tests' Docker engines need the runner's own control groups.
       options: --privileged --cgroupns=host --init --shm-size 4g
       # The tests' Docker engines cannot keep their layers on the container's own overlay.
-      volumes: [/tmp, /var/tmp]
+      volumes: [/tmp, /var/tmp, /var/cache/hawser]
     steps:
       - run: apt-get update && apt-get install -y ca-certificates git
       - uses: actions/checkout@v5
