@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "store/state/defaults.h"
 #include "store/state/pins.h"
 #include "tests/sim/faults.h"
 
@@ -129,9 +130,8 @@ demand_policy(struct sim *sim, const char *what)
 
 /* The documented way: the file is changed on each machine that runs, and its agent restarted. */
 static void
-change_policy(struct sim *sim)
+deploy_policy(struct sim *sim)
 {
-    draw_policy(sim);
     for (struct sim_node *n = sim->nodes; n < sim->nodes + FOUNDERS; n++) {
         if (!n->is_gone) {
             write_file(n, policy_of(&sim->declaration));
@@ -192,7 +192,12 @@ remove_policy(struct sim *sim)
         write_file(n, (struct pins){0});
         restart(n);
     }
-    pins_lay_over(&DEFAULTS, &sim->declaration);
+    struct declaration *d = &sim->declaration;
+
+    pins_lay_over(&DEFAULTS, d);
+    d->sync = defaults_sync(defaults_count(NULL, d));
+    d->failover = defaults_failover(defaults_count(NULL, d), d->sync);
+    await_whole(sim);
     demand_policy(sim, "the removed lines still count");
 }
 
@@ -201,7 +206,8 @@ edit_after_loss(struct sim *sim)
 {
     struct sim_node *named = &sim->nodes[1];
 
-    remove_policy(sim);
+    pins_lay_over(&DEFAULTS, &sim->declaration); /* asynchronous, so a failover needs consent */
+    deploy_policy(sim);
     let_pass(sim, 30 * SECOND); /* the role returns to the declared primary */
     agent_die(&sim->nodes[0], true);
     lasting_lose(&sim->nodes[0]);
@@ -209,7 +215,7 @@ edit_after_loss(struct sim *sim)
     memcpy(sim->declaration.primary, named->address, HA_ADDRESS_MAX);
     outsider_on_edit(named);
     for (struct sim_node *n = named; n < sim->nodes + FOUNDERS; n++) {
-        write_file(n, (struct pins){0});
+        write_file(n, policy_of(&sim->declaration));
         restart(n);
     }
     let_pass(sim, 40 * SECOND);
@@ -265,7 +271,8 @@ environments_run(struct sim *sim)
         stop(n);
     }
     for (unsigned i = sim_below(sim, 3); i < 3; i++) {
-        change_policy(sim);
+        draw_policy(sim);
+        deploy_policy(sim);
     }
     if (boot == BOOT_AFTER_REMOVAL) {
         remove_policy(sim);

@@ -32,6 +32,7 @@ static struct {
     uint64_t shown_reign;
     struct appointment appointed;
     struct appointment failed; /* the one before */
+    uint64_t appointing_term;  /* of an appointment whose fate is open, or 0 */
     bool is_synchronous;
     const char *naming[SIM_NODES_MAX]; /* a command for that member, still on its way */
     int64_t changed_at;                /* an agent started or ended */
@@ -132,17 +133,29 @@ is_deaf(const struct sim_node *n)
     return true;
 }
 
+/* An appointment stays in its proposer's log when that agent loses its leadership or ends. Only a
+ * leader that is ready again has committed or replaced it. */
 static bool
 is_overtaken(const struct sim_node *n)
 {
+    bool has_successor = false;
+    bool is_proposed = false;
+
     for (const struct sim_node *m = n->sim->nodes; m < n->sim->nodes + n->sim->n; m++) {
-        if (m->core.state.reign > n->pg.page_reign ||
-            (m->is_on && m->core.proposer.is_busy &&
-             m->core.proposer.command.type == COMMAND_APPOINT)) {
-            return true;
+        const struct core *core = &m->core;
+
+        has_successor = has_successor || core->state.reign > n->pg.page_reign;
+        if (m->is_on && core->proposer.is_busy && core->proposer.command.type == COMMAND_APPOINT) {
+            is_proposed = true;
+            seen.appointing_term = core->raft.term;
+        } else if (m->is_on && core->raft.is_ready && core->raft.term > seen.appointing_term) {
+            seen.appointing_term = 0;
         }
     }
-    return false;
+    if (has_successor) {
+        seen.appointing_term = 0;
+    }
+    return has_successor || is_proposed || seen.appointing_term != 0;
 }
 
 /* While a setting is on its way to the primary, either value may count. */
