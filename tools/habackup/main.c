@@ -21,6 +21,7 @@
 #include "tools/habackup/bootstrap/restore.h"
 #include "tools/habackup/catalog/check.h"
 #include "tools/habackup/catalog/clusters.h"
+#include "tools/habackup/catalog/earlier.h"
 #include "tools/habackup/health/drill.h"
 #include "tools/habackup/wal/diverged.h"
 #include "tools/habackup/wal/keep.h"
@@ -131,6 +132,7 @@ static const struct verb {
     {"clean", 0, true, clean, false},
     {"list", 0, false, list, true},
     {"clusters", 0, false, clusters_print, true},
+    {"earlier", 0, false, earlier_find, true},
     {"check", 0, false, check_target, true},
     {"restore", 0, false, restore_primary, true},
     {"clone", 0, false, restore_standby, true},
