@@ -190,6 +190,7 @@ struct agent {
     uint64_t cluster_file_id;         /* and what it writes; 0 = nothing yet */
     uint32_t n_slot_losses;           /* that were announced */
     struct agent_backup *backup;      /* backup.c */
+    struct backup_earlier *earlier;   /* backup_earlier.c */
     struct api_cache pages;
     struct api_figures figures;
     struct gateways *gateways; /* NULL without PGPOOL_HOSTS */

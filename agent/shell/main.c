@@ -20,6 +20,7 @@
 #include "agent/postgres/upgrade/pg_upgrade.h"
 #include "agent/shell/again.h"
 #include "agent/shell/agent.h"
+#include "agent/shell/backup/backup_earlier.h"
 #include "agent/shell/backup/backup_run.h"
 #include "agent/shell/beat.h"
 #include "agent/shell/failover/restart_mark.h"
@@ -302,6 +303,7 @@ start_core(struct agent *agent, struct err *err)
     }
     agent->config.core.random = random_u64();
     agent->config.core.backup_sum = backup_run_sum(&agent->config);
+    agent->config.core.checks_repository = backup_earlier_is_needed(&agent->config);
     core_init(&agent->core,
               &agent->config.core,
               &durable,
@@ -413,6 +415,7 @@ open_world(struct agent *agent, struct err *err)
         agent_follow_members(agent);
         agent_document_follow(agent);
         agent_watch_space(agent);
+        backup_earlier_open(agent);
         rc = agent_certificates_watch(agent, err);
     }
     return rc;

@@ -552,6 +552,21 @@ example in a script, *hactl* does not ask.
 
 	Example: hactl accept n3
 
+*create-cluster*
+	Empty machines create a new cluster automatically only if all of them are running, and
+	nothing shows that an earlier cluster exists. Otherwise they wait. The `hactl
+	create-cluster` command shows what they are waiting for, and exits with code 4 without
+	changing anything.
+
+	To create a new cluster anyway, run `hactl create-cluster *--force*`. The command waits
+	until the cluster exists. It does not restore or delete the backups of an earlier cluster,
+	and a machine that returns with the data of an earlier cluster cannot join the new one.
+
+	The `hactl create-cluster` command needs a majority of the voting machines. It is refused
+	if a running machine belongs to a cluster, or has `HA\_CLUSTER\_ID` or `HA\_JOIN=on`.
+
+	Example: hactl create-cluster *--force*
+
 *diverged* [list|show|discard|open|close] [CASE]
 	After a failover, the old primary can have commits that the new primary never received.
 	Hawser saves these commits before it turns the old primary into a standby. The `hactl

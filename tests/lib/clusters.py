@@ -91,6 +91,16 @@ class Run(harness.Place):
             shutil.rmtree(self.dir, ignore_errors=True)
 
 
+def create_by_force(lab):
+    """The running agents create a cluster, although a member is off or an earlier one is known."""
+    for n in lab.nodes:
+        if n.init and n.agent and n.agent.alive():
+            labs.wait_for(f"{n.name} to answer", n.status)
+    labs.wait_for("a majority that can be forced",
+                  lambda: lab.refusal("create-cluster") == "needs_force")
+    lab.hactl("create-cluster", "--force", check=True)
+
+
 def tell_logs(place, lab):
     for n in lab.nodes:
         place.note(f"--- {n.name}: {n.log}\n" + "\n".join(n.log_text().splitlines()[-LOG_LINES:]))

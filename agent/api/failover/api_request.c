@@ -130,7 +130,7 @@ parse_recover(const json_t *body, struct event *out, struct api_answer *refusal)
 }
 
 static bool
-parse_accept(const json_t *body, struct event *out, struct api_answer *refusal)
+parse_force(const json_t *body, struct event *out, struct api_answer *refusal)
 {
     const json_t *force = json_object_get(body, "force");
 
@@ -228,8 +228,8 @@ api_parse_request(const struct api_view *view,
         is_good = api_members_parse(&view->core->state, body, out, refusal);
     } else if (out->request.type == REQUEST_RECOVER) {
         is_good = parse_recover(body, out, refusal);
-    } else if (out->request.type == REQUEST_ACCEPT) {
-        is_good = parse_accept(body, out, refusal);
+    } else if (out->request.type == REQUEST_ACCEPT || out->request.type == REQUEST_CREATE) {
+        is_good = parse_force(body, out, refusal);
     } else if (out->request.type == REQUEST_UPGRADE) {
         is_good = api_upgrade_parse(body, out, refusal);
     } else if (out->request.type == REQUEST_PROMOTE || out->request.type == REQUEST_DEMOTE) {

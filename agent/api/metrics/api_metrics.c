@@ -658,7 +658,7 @@ put_admission(struct metrics_page *page, const struct core *core)
     metrics_gauge(page,
                   "hawser_awaits_cluster",
                   "1 while this node has no data and waits for the cluster that it belonged to.",
-                  core->rule == RULE_AWAITS_OWN_CLUSTER);
+                  core->rule == RULE_AWAITS_OWN_CLUSTER || core->rule == RULE_BACKUPS_OF_EARLIER);
     metrics_gauge(page,
                   "hawser_awaits_move",
                   "1 while this agent waits for hactl members move.",

@@ -1,15 +1,16 @@
 /*
  * Founding a cluster, or joining one: docs/internals/protocol.md, section 6.
  *
- * An empty member asks everybody that its environment lists. It founds only when
- * a majority of them is empty too and says the same; as soon as anybody knows a
- * cluster, it waits to be registered there.
+ * An empty member asks everybody that its environment lists. It founds only when all of them are
+ * empty too and know no earlier cluster, or when an operator lets a majority go ahead. As soon as
+ * anybody knows a cluster, it waits to be registered there.
  */
 #include "agent/core/bootstrap/rules_found.h"
 
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/bootstrap/earlier.h"
 #include "agent/core/status.h"
 #include "agent/core/view/durable.h"
 #include "agent/core/view/effects.h"
@@ -34,13 +35,6 @@ known_at(const struct state *s, const char *address)
         }
     }
     return m;
-}
-
-/* The deployment has had a cluster, and nothing shows that an operator has removed it. */
-static bool
-is_bound(const struct core *core)
-{
-    return core->config.cluster_id != 0 && !core->config.may_start_over;
 }
 
 /* While Raft counts on its vote, it must not forget that it has one. */
@@ -69,10 +63,11 @@ found_on_probe(struct core *core,
     m.probe_answer.cluster_id = core->state.cluster_id;
     m.probe_answer.nonce = core->durable.nonce;
     m.probe_answer.digest = declaration_digest(&core->config.declaration);
-    m.probe_answer.is_empty =
-        core->durable.id == 0 && core->durable.cluster_id == 0 && !is_bound(core);
+    m.probe_answer.is_empty = core->durable.id == 0 && core->durable.cluster_id == 0 &&
+                              !earlier_is_remembered(core) && !earlier_may_have_backups(core);
     m.probe_answer.is_bootstrapped = core->durable.is_bootstrapped;
-    m.probe_answer.founded = core->durable.founded;
+    m.probe_answer.founded =
+        m.probe_answer.is_empty ? members_digest(&core->config.declaration) : core->durable.founded;
     m.probe_answer.your_nonce = core_founder_nonce(core, from);
     m.probe_answer.era = core->durable.era;
     m.probe_answer.members_generation = core->state.members_generation;
@@ -135,7 +130,8 @@ is_too_old(struct core *core, struct effect_list *fx)
 static bool
 join_if_registered(struct core *core, struct effect_list *fx)
 {
-    const uint64_t own = is_bound(core) ? core->config.cluster_id : core->durable.cluster_id;
+    const uint64_t own =
+        earlier_is_remembered(core) ? core->config.cluster_id : core->durable.cluster_id;
 
     for (size_t i = 0; i < core->n_peers; i++) {
         const struct peer_view *p = &core->peers[i];
@@ -192,6 +188,8 @@ explain_apart(struct core *core, struct effect_list *fx, const struct peer_view 
 {
     if (has_counted(core, apart)) {
         core_explain(core, fx, RULE_FOUNDED_WITH_OTHER_LIST, apart->address);
+    } else if (apart->answer.cluster_id == 0 && !apart->answer.is_bootstrapped) {
+        core_explain(core, fx, RULE_FOUNDER_OBJECTS, apart->address);
     } else {
         core_explain(core, fx, RULE_AWAITS_REGISTRATION, apart->address);
     }
@@ -212,161 +210,182 @@ find_claimant(const struct core *core)
     return NULL;
 }
 
-/* A peer of the cluster that the deployment remembers. */
+/* A peer that belongs to that cluster; with an `id` of 0, to any. */
 static const struct peer_view *
-find_own_cluster(const struct core *core)
+find_cluster(const struct core *core, uint64_t id)
 {
     for (const struct peer_view *p = core->peers; p < core->peers + core->n_peers; p++) {
-        if (found_has_answered(core, p) && p->answer.cluster_id == core->config.cluster_id) {
+        if (found_has_answered(core, p) && p->answer.cluster_id != 0 &&
+            (id == 0 || p->answer.cluster_id == id)) {
             return p;
         }
     }
     return NULL;
 }
 
-static void
-explain_own_cluster(struct core *core, struct effect_list *fx)
-{
-    core_explain(core, fx, RULE_AWAITS_OWN_CLUSTER, (unsigned long long)core->config.cluster_id);
-}
-
 static bool
 may_found(struct core *core, struct effect_list *fx)
 {
     const struct peer_view *claimant = find_claimant(core);
-    const struct peer_view *own = find_own_cluster(core);
+    const struct peer_view *member = find_cluster(core, core->config.cluster_id);
 
     if (core->durable.cluster_id != 0) { /* its data are a cluster's that lives elsewhere */
         core_explain(core, fx, RULE_AWAITS_DECLARATION);
-    } else if (is_bound(core) && own != NULL) {
-        core_explain(core, fx, RULE_AWAITS_REGISTRATION, own->address);
-    } else if (is_bound(core)) {
-        explain_own_cluster(core, fx);
+    } else if (earlier_is_remembered(core) && member == NULL) {
+        core_explain(
+            core, fx, RULE_AWAITS_OWN_CLUSTER, (unsigned long long)core->config.cluster_id);
+    } else if (member != NULL && (earlier_is_remembered(core) || earlier_may_have_backups(core))) {
+        core_explain(core, fx, RULE_AWAITS_REGISTRATION, member->address);
     } else if (core->config.is_joining) {
         core_explain(core, fx, RULE_ONLY_JOINS);
     } else if (core_is_reader(core)) {
         core_explain(core, fx, RULE_READER_WAITS);
     } else if (claimant != NULL) {
         core_explain(core, fx, RULE_AWAITS_REGISTRATION, claimant->address);
+    } else if (earlier_may_have_backups(core)) {
+        earlier_explain_backups(core, fx);
     } else {
         return true;
     }
     return false;
 }
 
-/* A majority of one list says nothing about another list. But the declared primary is in only one
- * group of founders, and a cluster that has outgrown this list calls in a moment. */
-static bool
-may_be_first(struct core *core, struct effect_list *fx, const struct durable *founded)
-{
-    const struct declaration *d = &core->config.declaration;
-    const bool is_unanimous =
-        founded->n_founders > 0 && founded->n_founders + 1U == declaration_count_voters(d);
-    bool has_primary = core->is_named_primary || strcmp(d->primary, core->config.address) == 0;
+/* What the members of this environment's list have answered in the last second. */
+struct census {
+    unsigned n_answers;            /* with this member */
+    unsigned n_voters;             /* of those */
+    const char *silent;            /* a member that has not answered, or NULL */
+    const struct peer_view *apart; /* one that is not empty, or NULL */
+    bool is_blocked;               /* and it is no fellow founder either */
+    bool is_counted;               /* a founder has counted this member */
+    bool has_other_list;           /* an empty voter could found with other members */
+    struct durable founded;        /* its founders are the others that declare the same */
+};
 
-    for (size_t i = 0; i < founded->n_founders; i++) {
-        has_primary = has_primary || strcmp(d->primary, founded->founders[i].address) == 0;
-    }
-    if (!has_primary) {
-        core_explain(core, fx, RULE_FOUNDS_WITH_PRIMARY, d->primary);
-        return false;
-    }
-    if (!is_unanimous && mono_sub(core->now, core->started_at) < LISTEN_MS) {
-        core_explain(core, fx, RULE_LISTENS_FOR_CLUSTER);
-        return false;
-    }
-    return true;
-}
-
-/* A remembered cluster is gone only when all members are empty: a silent one may have its data.
- * `apart` is a peer that is not empty, or NULL. */
-static bool
-awaits_remembered(struct core *core,
-                  struct effect_list *fx,
-                  const struct peer_view *apart,
-                  unsigned n_empty)
-{
-    const bool does = core->config.cluster_id != 0 &&
-                      n_empty < core->config.declaration.n_members &&
-                      (apart == NULL || apart->answer.cluster_id == 0);
-
-    if (does) {
-        explain_own_cluster(core, fx);
-    }
-    return does;
-}
-
-/* Founds when a majority of the declared voters is empty and declares the same. */
 static void
-found_if_majority(struct core *core, struct effect_list *fx)
+count_answer(const struct core *core, const struct peer_view *p, struct census *c)
 {
     const struct declaration *d = &core->config.declaration;
-    const uint64_t digest = declaration_digest(d);
-    struct durable founded = core->durable;
+    struct durable *founded = &c->founded;
+
+    c->n_answers++;
+    if (!p->answer.is_empty && !has_agreed(core, p) && !c->is_blocked) {
+        c->apart = p;
+        c->is_blocked = !has_founded_apart(&p->answer);
+    }
+    if (declaration_lists_reader(d, p->address)) {
+        return; /* it can tell of a cluster, and founds none */
+    }
+    c->n_voters++;
+    if (p->answer.digest != declaration_digest(d) || !has_same_list(core, &p->answer)) {
+        c->has_other_list = c->has_other_list || p->answer.founded != members_digest(d);
+        return;
+    }
+    c->is_counted = c->is_counted || has_agreed(core, p);
+    memcpy(founded->founders[founded->n_founders].address, p->address, sizeof p->address);
+    founded->founders[founded->n_founders++].nonce = p->answer.nonce;
+}
+
+static struct census
+take_census(const struct core *core)
+{
+    const struct declaration *d = &core->config.declaration;
+    struct census c = {.n_answers = 1, .n_voters = !core_is_reader(core), .founded = core->durable};
+
+    c.founded.n_founders = 0;
+    for (const struct member_spec *m = d->members; m < d->members + d->n_members; m++) {
+        const struct peer_view *p = core->peers;
+
+        while (p < core->peers + core->n_peers && strcmp(p->address, m->address) != 0) {
+            p++;
+        }
+        if (p < core->peers + core->n_peers && found_has_answered(core, p)) {
+            count_answer(core, p, &c);
+        } else if (c.silent == NULL && strcmp(m->address, core->config.address) != 0) {
+            c.silent = m->address;
+        }
+    }
+    return c;
+}
+
+/* The first founder needs the answers of all members, unless it is forced. Those that it has
+ * counted follow it with a majority, so that the founding survives the loss of a member. */
+static void
+found_if_agreed(struct core *core, struct effect_list *fx)
+{
+    const struct declaration *d = &core->config.declaration;
+    struct census c = take_census(core);
     const unsigned n_voters = (unsigned)declaration_count_voters(d);
-    unsigned n_empty = 1; /* itself */
-    unsigned n_readers = 0;
-    unsigned n_other = 0;
-    const struct peer_view *apart = NULL;
-    bool is_counted = false;
+    const unsigned n_founders = c.founded.n_founders + 1;
+    const bool needs_all = !c.is_counted && !earlier_is_forced(core);
+    const bool lacks_majority = n_founders < n_voters / 2 + 1;
 
-    founded.n_founders = 0;
-    for (size_t i = 0; i < core->n_peers; i++) {
-        const struct peer_view *p = &core->peers[i];
+    if (c.is_blocked || (c.apart != NULL && !c.is_counted)) {
+        explain_apart(core, fx, c.apart);
+    } else if (c.silent != NULL && (needs_all || (lacks_majority && n_founders == c.n_voters))) {
+        core_explain(core, fx, RULE_FOUNDERS_MISSING, c.n_answers, d->n_members, c.silent);
+    } else if (lacks_majority || (needs_all && c.has_other_list)) {
+        core_explain(core, fx, RULE_FOUNDERS_DISAGREE, n_founders, n_voters);
+    } else if (!c.is_counted && (n_founders == 1 || c.silent != NULL) &&
+               mono_sub(core->now, core->started_at) < LISTEN_MS) {
+        core_explain(core, fx, RULE_LISTENS_FOR_CLUSTER);
+    } else {
+        c.founded.is_bootstrapped = true;
+        c.founded.founded = members_digest(d);
+        c.founded.id = member_id(core->config.address, 1);
+        durable_found(core, &c.founded);
+        effect_log_rule(fx, "found", RULE_FOUNDING, n_founders, n_voters);
+    }
+}
 
-        if (!found_has_answered(core, p) || !declaration_lists(d, p->address)) {
-            continue;
-        }
-        if (!p->answer.is_empty && !has_agreed(core, p)) {
-            apart = p;
-            if (!has_founded_apart(&p->answer)) {
-                is_counted = false;
-                break;
-            }
-        }
-        if (declaration_lists_reader(d, p->address)) {
-            n_readers++;
-            continue; /* it can tell of a cluster, and founds none */
-        }
-        if (p->answer.digest != digest || !has_same_list(core, &p->answer)) {
-            n_other++;
-            continue;
-        }
-        is_counted = is_counted || has_agreed(core, p);
-        n_empty++;
-        memcpy(founded.founders[founded.n_founders].address, p->address, sizeof p->address);
-        founded.founders[founded.n_founders++].nonce = p->answer.nonce;
+/* The force replaces only what is not known, or is past. It never competes with a live cluster. */
+static int
+refuse_force(const struct core *core, struct err *err)
+{
+    const struct peer_view *member =
+        find_claimant(core) != NULL ? find_claimant(core) : find_cluster(core, 0);
+    const unsigned n_voters = (unsigned)declaration_count_voters(&core->config.declaration);
+    const unsigned n_running = take_census(core).n_voters;
+
+    if (core->durable.cluster_id != 0 || member != NULL) {
+        return reason_refuse(err,
+                             REASON_REFUSED,
+                             "%s already belongs to a cluster, so no new cluster is created. To "
+                             "see that cluster, run: hactl status",
+                             member != NULL ? member->address : core->config.address);
     }
-    if (awaits_remembered(core, fx, apart, n_empty + n_readers + n_other)) {
-        return;
+    if (core->config.is_joining || (core->config.cluster_id != 0 && !core->config.may_start_over)) {
+        return reason_refuse(err,
+                             REASON_REFUSED,
+                             "%s only joins an existing cluster, because %s is set. Remove that "
+                             "variable, restart the agent, and run this command again",
+                             core->config.address,
+                             core->config.is_joining ? "HA_JOIN" : "HA_CLUSTER_ID");
     }
-    if (apart != NULL && !is_counted) {
-        explain_apart(core, fx, apart);
-        return;
+    if (core->durable.id == 0 && n_running < n_voters / 2 + 1) {
+        return reason_refuse(err,
+                             REASON_NO_MAJORITY,
+                             "a new cluster needs a majority, but %s reaches only %u of the %u "
+                             "voting members. Start more members, and run this command again",
+                             core->config.address,
+                             n_running,
+                             n_voters);
     }
-    if (n_empty < n_voters / 2 + 1) {
-        if (n_other > 0) {
-            core_explain(core, fx, RULE_FOUNDERS_DISAGREE, n_empty, n_voters);
-        } else {
-            core_explain(core, fx, RULE_FOUNDERS_MISSING, n_empty, n_voters);
-        }
-        return;
+    return HA_OK;
+}
+
+void
+found_on_request(struct core *core, struct effect_list *fx, const struct event *event)
+{
+    struct err err = {0};
+
+    if (refuse_force(core, &err) == HA_OK && !event->request.is_forced) {
+        (void)reason_refuse(&err, REASON_NEEDS_FORCE, "%s", core->why);
+    } else if (err.code == HA_OK) {
+        earlier_force(core);
+        effect_log_rule(fx, "create_cluster", RULE_FOUNDING_FORCED, event->request.who);
     }
-    /* Else a single voter that lost its disk would found before a reader could tell it better. */
-    if (n_empty + n_readers < d->n_members / 2U + 1 && n_voters < d->n_members) {
-        core_explain(core, fx, RULE_FOUNDERS_MISSING, n_empty + n_readers, d->n_members);
-        return;
-    }
-    if (!is_counted && !may_be_first(core, fx, &founded)) {
-        return;
-    }
-    ENSURE(founded.n_founders + 1 == n_empty && n_empty <= n_voters,
-           "founders are counted once, and are declared");
-    founded.is_bootstrapped = true;
-    founded.founded = members_digest(d);
-    founded.id = member_id(core->config.address, 1);
-    durable_found(core, &founded);
-    effect_log_rule(fx, "found", RULE_FOUNDING, n_empty, n_voters);
+    effect_reply(fx, event->request.token, &err);
 }
 
 void
@@ -408,7 +427,7 @@ rules_found(struct core *core, struct effect_list *fx)
             found_ask(core, fx, "");
         }
         if (!is_too_old(core, fx) && !join_if_registered(core, fx) && may_found(core, fx)) {
-            found_if_majority(core, fx);
+            found_if_agreed(core, fx);
         }
     }
     if (core->durable.id != 0 && !core->is_raft_started &&

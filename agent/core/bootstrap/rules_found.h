@@ -13,6 +13,9 @@ void found_on_probe(struct core *core,
                     const char *from,
                     const struct probe *probe);
 
+/* REQUEST_CREATE. */
+void found_on_request(struct core *core, struct effect_list *fx, const struct event *event);
+
 /* As what the disk says that this member is; by force alone, when it is recovering. */
 void found_start_raft(struct core *core, struct effect_list *fx);
 

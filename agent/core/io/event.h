@@ -17,6 +17,7 @@
 #include "agent/core/io/mile_facts.h"
 #include "agent/core/io/pg_sync.h"
 #include "agent/core/io/raft_facts.h"
+#include "agent/core/io/repository_facts.h"
 #include "agent/core/io/site_facts.h"
 #include "agent/core/io/upgrade_facts.h"
 #include "base/mono.h"
@@ -48,6 +49,7 @@ enum event_type {
     EVENT_DEATH,       /* anybody has shown a death certificate */
     EVENT_MILE,        /* a job of the last mile ended */
     EVENT_HOST_PROBED, /* the answer to EFFECT_PROBE_HOST */
+    EVENT_REPOSITORY,  /* the backup repository was checked for an earlier cluster */
     EVENT_TYPE_COUNT,
 };
 
@@ -73,6 +75,7 @@ enum request_type {
     REQUEST_SCRUB_CANCEL,
     REQUEST_SCRUB_ORPHANS, /* a scrub that removes the files that belong to no table */
     REQUEST_ACCEPT_DAMAGE, /* this member may become the primary in spite of its damage */
+    REQUEST_CREATE,        /* a new cluster, although an earlier one might exist */
     REQUEST_TYPE_COUNT,
 };
 
@@ -123,7 +126,7 @@ struct event {
             char who[CONSENT_WHO_MAX]; /* the sender's role and address */
             char primary[HA_ADDRESS_MAX];
             char address[HA_ADDRESS_MAX]; /* EXPEL, READMIT */
-            bool is_forced;               /* ACCEPT, PROMOTE, DEMOTE: whatever is lost by it */
+            bool is_forced;               /* ACCEPT, PROMOTE, DEMOTE, CREATE: whatever is lost */
             bool is_failover;             /* RECOVER: the one that is asked shall be the primary */
             uint32_t n_dead;              /* RECOVER: whom the operator names */
             char dead[HA_VOTERS_MAX][HA_ADDRESS_MAX];
@@ -138,6 +141,7 @@ struct event {
         struct pg_sync pg_sync;
         struct upgrade_facts upgrade;
         struct site_facts site;
+        struct repository_facts repository;
         struct death_seal death; /* that it opens */
         struct mile_result mile;
         uint32_t acknowledged_ago_ms; /* UINT32_MAX = there is no connection */

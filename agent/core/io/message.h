@@ -130,9 +130,9 @@ struct probe_answer {
     uint64_t cluster_id;
     uint64_t nonce;  /* the answerer's own */
     uint64_t digest; /* of the answerer's declaration */
-    bool is_empty;   /* "I am empty too" */
+    bool is_empty;   /* "I am empty too, and know no earlier cluster" */
     bool is_bootstrapped;
-    uint64_t founded; /* and it was with the members of this members_digest() */
+    uint64_t founded; /* members_digest() of the list that it founded with, or is empty with */
     /* The prober as the answerer's cluster has it, as of these members: */
     uint64_t era;
     uint64_t members_generation;

@@ -221,9 +221,6 @@ proposer_command(const struct event *event, struct command *out)
 void
 proposer_on_request(struct core *core, struct effect_list *fx, const struct event *event)
 {
-    if (core->durable.id == 0 && event->request.type == REQUEST_DECLARE) {
-        core->is_named_primary = strcmp(event->request.primary, core->config.address) == 0;
-    }
     /* With HA_EBUSY the client asks the next agent. */
     if (core_self(core) == NULL) {
         effect_reply_text(

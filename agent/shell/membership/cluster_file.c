@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "agent/config/variable.h"
@@ -13,21 +12,11 @@
 
 #define TEXT_MAX 64
 
-static void
-make_text(const struct config *c, uint64_t id, char out[TEXT_MAX])
-{
-    struct statvfs fs = {0};
-
-    (void)statvfs(c->state_dir, &fs);
-    (void)snprintf(out, TEXT_MAX, "%016llx\n%lx\n", (unsigned long long)id, fs.f_fsid);
-}
-
 static int
 read_file(struct config *c, struct err *err)
 {
     char text[TEXT_MAX];
     char id[TEXT_MAX];
-    char here[TEXT_MAX];
 
     if (small_file_read(text, sizeof text, "%s", c->cluster_file) < 0) {
         return errno == ENOENT
@@ -43,8 +32,7 @@ read_file(struct config *c, struct err *err)
                        "file from another member, or remove it if you are creating a new cluster",
                        c->cluster_file);
     }
-    make_text(c, c->core.cluster_id, here);
-    c->core.may_start_over = strcmp(text, here) == 0 || c->backup.restore_from[0] != 0;
+    c->core.may_start_over = true;
     return HA_OK;
 }
 
@@ -61,8 +49,11 @@ cluster_file_load(struct config *c, const struct durable *durable, struct err *e
                        c->cluster_id,
                        (unsigned long long)durable->cluster_id);
     }
-    return wanted == 0 && durable->cluster_id == 0 && c->cluster_file[0] != 0 ? read_file(c, err)
-                                                                              : HA_OK;
+    /* A restore is an operator's order to replace the cluster. */
+    if (wanted != 0 || durable->cluster_id != 0 || c->backup.restore_from[0] != 0) {
+        return HA_OK;
+    }
+    return c->cluster_file[0] != 0 ? read_file(c, err) : HA_OK;
 }
 
 /* The members of one Compose project share the file, hence the lock. */
@@ -76,7 +67,7 @@ write_in_pool(void *data)
     char text[TEXT_MAX];
     char there[TEXT_MAX];
 
-    make_text(&agent->config, agent->cluster_file_id, text);
+    (void)snprintf(text, sizeof text, "%016llx\n", (unsigned long long)agent->cluster_file_id);
     if (small_file_read(there, sizeof there, "%s", path) > 0 && strcmp(there, text) == 0) {
         return;
     }

@@ -1,8 +1,7 @@
 /*
  * cluster_file.h - HA_CLUSTER_FILE: the cluster's ID outside the disk of the data.
  *
- * Beside the ID, the file names the file system of the state directory. An empty directory on that
- * very file system was emptied by somebody; on another one, a disk is missing.
+ * The ID is the first line. Releases up to 0.6.0 wrote a second line, which is ignored.
  */
 #ifndef HA_SHELL_CLUSTER_FILE_H
 #define HA_SHELL_CLUSTER_FILE_H

@@ -96,6 +96,9 @@ class Run(clusters.Run):
 
     def start(self):
         template.start(self.lab)
+        self.wait_first_backup()
+
+    def wait_first_backup(self):
         clusters.wait_settled(self.lab)
         first = wait_for("the first backup", self.result, 120, every=0.5, saw=self.backups)
         check(first["is_good"], f"the first backup: {first}")
@@ -174,6 +177,8 @@ class Run(clusters.Run):
             {"HA_RESTORE_FROM": self.lab.env["HA_BACKUP"], "HA_RESTORE_TO": target, **env})
         for n in nodes or self.lab.nodes:
             n.start()
+        if nodes and len(nodes) < len(self.lab.nodes):
+            clusters.create_by_force(self.lab)
 
 
 def close_segment(node, value=0):

@@ -4,6 +4,7 @@ import glob
 import os
 import shutil
 
+import clusters
 import lab as labs
 from backuplab import archive, close_segment, metric
 from harness import check, only_full, scenario, wait_for
@@ -146,7 +147,9 @@ def an_empty_cluster_expires_nothing_and_a_new_system_continues_the_repository(r
     old_id, old = n1.status()["cluster_id"], run.listed()[0]["label"]
     n1.power_off()
     shutil.rmtree(f"{n1.dir}/data")
-    run.start()
+    n1.start()
+    clusters.create_by_force(run.lab)
+    run.wait_first_backup()
     check(os.path.isdir(f"{run.repository}/backup/{old_id}/{old}"), "the old backup has expired")
     for part in "archive", "backup":
         shutil.rmtree(f"{run.repository}/{part}/{n1.status()['cluster_id']}")

@@ -52,6 +52,8 @@ def an_sftp_server_gets_nothing_without_the_right_pin_and_key(run):
 
     n1.start()
     run.wait_status(f"The server presented {nas.pins['ecdsa']}")
+    clusters.create_by_force(lab)
+    clusters.wait_settled(lab)
     run.says(f"The server presented {nas.pins['ecdsa']}", "backups", status=4)
     check("HOST_KEY_CHECK_TYPE is ignored" in n1.log_text(), "an option is ignored silently")
     restart(**{PIN: nas.pins["ecdsa"], KEY: f"{nas.key}.lost"})

@@ -9,6 +9,7 @@ from advice import findings, follow
 from backuplab import archive
 from cases_app_life import as_shop, with_app
 from cases_open import typed
+from clusters import create_by_force
 from harness import check, scenario, wait_for
 from polling import Session
 
@@ -61,6 +62,8 @@ def an_empty_cluster_is_restored_only_by_choice(run):
         shutil.rmtree(f"{n1.dir}/data")
         run.lab.env["STACK"] = stack
         n1.start()
+        if stack == "shop":
+            create_by_force(run.lab)
         return wait_backup(run)
     check_latest(run, start_empty("blog"))
     empty = start_empty("shop")

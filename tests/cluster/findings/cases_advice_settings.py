@@ -104,6 +104,7 @@ def a_member_whose_disk_hangs_catches_up_with_the_declaration(run):
     n1, n2, witness = lab.nodes
     for node in n1, n2:
         node.start()
+    clusters.create_by_force(lab)
     lab.wait_primary()  # so that Raft's leader is not the witness
     disks.Disk(witness)
     witness.start()

@@ -2,6 +2,7 @@
 import os
 import shutil
 
+from clusters import create_by_force
 from gatewaylab import SHARED, new_lab, share
 from gateways import labs
 from harness import check
@@ -18,8 +19,8 @@ def shared(run):
 
 
 def gateways_refuse_another_cluster_and_return_to_their_own(run, lab):
-    """Two members boot without their volumes, and found a cluster with a primary at the address of
-    the former one. One gateway of each kind has run all the time; later one starts with the ID."""
+    """Two members boot without their volumes, and are forced to found a cluster at the same
+    addresses. One gateway of each kind has run all the time; later one starts with the ID."""
     n1, n2, _ = lab.nodes
     both = lab.gateways + lab.bouncers
     cluster_id = n1.status()["cluster_id"]
@@ -31,6 +32,7 @@ def gateways_refuse_another_cluster_and_return_to_their_own(run, lab):
     for n in n1, n2:
         os.rename(f"{n.dir}/data", f"{n.dir}/disk")
         n.start()
+    create_by_force(lab)
     labs.wait_for("the second cluster", lambda: n1.is_writable() and n2.is_streaming(), 120)
     for g in both:
         check(g.sql("SELECT 1", check=False, seconds=3) is None, f"{g.name} serves the other one")

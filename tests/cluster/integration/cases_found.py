@@ -3,7 +3,7 @@ import itertools
 import os
 import shutil
 
-from clusters import labs, no_two_primaries_and_none_lost, wait_settled
+from clusters import create_by_force, labs, no_two_primaries_and_none_lost, wait_settled
 from harness import check, only_full, scenario
 
 
@@ -73,12 +73,14 @@ def three_empty_members_in_any_order_found_one_cluster(run):
 
 @scenario
 def a_minority_founds_nothing(run):
-    """One of three, alone, waits; when a second comes they found, and the third joins."""
+    """One of three waits, even if it is forced. Two found by force, and the third joins."""
     lab = run.cluster(start=False)
     n1, n2, n3 = lab.nodes
     n1.start()
     waits_alone(n1)
+    check(lab.refusal("create-cluster", "--force") == "no_majority", "a minority can be forced")
     n2.start()
+    create_by_force(lab)
     lab.wait_primary(n1)
     n3.start()
     lab.wait_healthy()

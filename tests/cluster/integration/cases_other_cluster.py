@@ -3,8 +3,8 @@ import os
 import shutil
 
 from advice import follow
-from clusters import labs, wait_settled
-from harness import check, only_full, read, scenario
+from clusters import create_by_force, labs, wait_settled
+from harness import check, read, scenario
 from cases_refuse import refuses
 
 AWAITS = "rule=871"
@@ -53,29 +53,44 @@ def empty_nodes_wait_for_the_cluster_that_they_have_had(run):
     bring_volumes_back(lab, [n1])
     boot_without_volumes(lab, lab.nodes, HA_CLUSTER_ID=cluster_id)
     found_nothing(lab, lab.nodes)
+    check(lab.refusal("create-cluster", "--force") == "refused", "the force overrides the variable")
     follow(lab, "awaits_cluster", before=lambda _: bring_volumes_back(lab, [n1, n2]))
     check(wait_settled(lab).sql("TABLE t") == "1", "the data are gone")  # and n3 is let in
     n3.power_off()
     refuses(lab, n3, ["HA_CLUSTER_ID", cluster_id], HA_CLUSTER_ID="1" * 16)
 
 
-@only_full
-def a_remembered_cluster_ends_when_all_its_members_are_emptied(run):
-    """As by a script of an earlier release. But not while a node is silent, or lacks its disk."""
-    lab = run.cluster(start=False)
+@scenario
+def two_emptied_machines_wait_for_the_third(run):
+    """Nothing remembers the cluster, and it has no backups."""
+    lab = run.cluster()
     n1, n2, n3 = lab.nodes
+    n1.sql("CREATE TABLE t AS SELECT 1 i")
+    boot_without_volumes(lab, [n1, n2])
+    labs.wait_for("both to answer", lambda: n1.status() and n2.status())
+    labs.let_pass(4)
+    check(not any(n.status()["cluster_id"] for n in (n1, n2)), "a second cluster was founded")
+    said = lab.hactl("status").stdout
+    run.note(said)
+    check(n3.ip in said.splitlines()[0] and "hactl create-cluster --force" in said, said)
+    check(lab.refusal("create-cluster") == "needs_force", "the command does not ask for --force")
+    n3.start()
+    labs.wait_for("the force to be refused", lambda: lab.refusal("create-cluster") == "refused")
+    check(lab.refusal("create-cluster", "--force") == "refused", "it competes with a cluster")
+    bring_volumes_back(lab, [n1, n2])
+    check(wait_settled(lab).sql("TABLE t") == "1", "the data are gone")
+
+
+@scenario
+def a_remembered_cluster_is_replaced_only_by_force(run):
+    lab = run.cluster(start=False)
+    n3 = lab.nodes[2]
     for n in lab.nodes:
         n.start(HA_CLUSTER_FILE=f"{n.dir}/cluster-id")
     before = wait_settled(lab).status()["cluster_id"]
-    boot_without_volumes(lab, [n1, n2])
-    found_nothing(lab, [n1, n2])
-    n3.power_on()
-    n3.exec("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", f"{n3.dir}/data")
-    n3.start()
+    boot_without_volumes(lab, lab.nodes)
     found_nothing(lab, lab.nodes)
-    n3.power_off()
-    shutil.rmtree(f"{n3.dir}/data")
-    n3.start()
+    create_by_force(lab)
     after = wait_settled(lab).status()["cluster_id"]
     check(after != before and read(f"{n3.dir}/cluster-id").startswith(after), "the file is old")
 
@@ -85,6 +100,7 @@ def where_two_clusters_meet_the_status_says_so_first(run):
     lab = run.cluster()
     n1, n2, n3 = lab.nodes
     boot_without_volumes(lab, [n1, n2])
+    create_by_force(lab)
     lab.wait_primary(n1)
     n3.start()
     for n in n1, n3:

@@ -2,7 +2,7 @@
 import os
 import subprocess
 
-from clusters import labs, wait_settled
+from clusters import create_by_force, labs, wait_settled
 from harness import check, only_full, scenario
 
 
@@ -111,6 +111,7 @@ def a_wrong_secret_stays_outside(run):
         f.write("another secret altogether\n")
     n1.start()
     n2.start()
+    create_by_force(lab)
     n3.start(HA_CLUSTER_SECRET_FILE=f"{lab.dir}/secrets/other")
     lab.wait_primary(n1)
     labs.wait_for("n2 to stream", n2.is_streaming)

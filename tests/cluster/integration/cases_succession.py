@@ -4,7 +4,7 @@ import random
 import shutil
 import subprocess
 
-from clusters import labs, no_two_primaries_and_none_lost, wait_settled
+from clusters import create_by_force, labs, no_two_primaries_and_none_lost, wait_settled
 from hadeploy_input import HADEPLOY, request
 from harness import check, only_full, scenario
 from members import members_by_hactl, redeploy, start_as_told, wait_members
@@ -95,9 +95,10 @@ def a_cluster_is_founded_without_its_primary_only_by_command(run):
     _, n2, n3 = lab.nodes
     for n in n2, n3:
         n.start()
-    n2.wait_logged("rule=121")
+    n2.wait_logged("rule=111")
     labs.wait_for("a deployment to see who answers without a cluster", lambda: [n2, n3] == [
         n for n in lab.nodes if f"answers.{n.ip}=1" in seen_by_deployment(lab)])
+    create_by_force(lab)
     done = lab.hactl("declare", n2.ip, "--wait")
     check(done.returncode == 0, done.stderr)
     lab.wait_primary(n2)

@@ -27,7 +27,8 @@ SCENARIOS = {
         "hactl: list, topology, history, show-config, edit-config, dsn, query, version, reload, "
         "restart, reinit, flush, pause, resume, switchover, failover",
     "cases_app_restore.a_bad_migration_is_undone_in_one_database": "hactl: app",
-    "cases_restore.a_dropped_table_is_restored_across_a_failover": "hactl: backup, backups",
+    "cases_restore.a_dropped_table_is_restored_across_a_failover":
+        "hactl: backup, backups, create-cluster",
     "cases_diverged.lost_commits_are_counted_shown_and_kept_until_they_are_discarded":
         "hactl: diverged",
     "cases_emergency.the_last_primary_takes_writes_until_strict_returns": "hactl: recover",

@@ -16,7 +16,7 @@ OPERATORS = {"operator", "breakglass"}
 ROUTES = {
     **{f"POST /hawser/{path}": OPERATORS for path in (
         "declare", "pause", "resume", "restart", "reload", "reinit", "level/hold", "level/release",
-        "scrub", "scrub/cancel", "accept-damage", "unknown")},
+        "scrub", "scrub/cancel", "accept-damage", "create-cluster", "unknown")},
     **{f"POST /hawser/{path}": {"breakglass"}
        for path in ("recover", "accept", "expel", "readmit")},
     **{f"POST /hawser/{path}": {"pooler"} for path in ("quiet", "certificate")},

@@ -52,7 +52,8 @@ one_of_three_alone_founds_nothing(void **state)
     assert_int_equal(lab.nodes[0].core.durable.id, 0);
     assert_int_equal(lab.nodes[0].pg.data, PG_DATA_EMPTY);
     lab_power_on(&lab, 1);
-    assert_true(lab_run_until_healthy(&lab, 0, 20000));
+    lab_run(&lab, 20000);
+    assert_int_equal(lab.nodes[0].core.durable.id | lab.nodes[1].core.durable.id, 0);
     lab_power_on(&lab, 2);
     assert_true(lab_run_until_healthy(&lab, 0, 20000));
     end();

@@ -20,7 +20,6 @@ struct change {
     bool is_planned;      /* the primary has served since the command was typed: no consent */
     bool has_ended;       /* after EXIT_NO, nothing goes on by itself */
     size_t first;         /* the agent that is asked first */
-    const char *founder;  /* who is to be declared the primary, or NULL */
 };
 
 /* EXIT_USAGE where there is no secret to sign with. */

@@ -6,6 +6,7 @@
 #include "base/manual.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hactl/membership/move_plan.h"
+#include "tools/hactl/status/advice.h"
 
 #define COMMAND_MAX 4096
 
@@ -155,17 +156,26 @@ notice_move(const struct context *c, const json_t *page)
     return notice;
 }
 
+/* Only some agents check the repository, so the best picture may not have the reason. */
 static json_t *
-notice_empty(const json_t *page)
+notice_empty(const struct answers *answers)
 {
-    return make_notice(
-        "awaits_cluster",
-        json_sprintf("EMPTY: %s has no data. It is waiting for the existing cluster instead of "
-                     "creating a second, empty one",
-                     address_of(page)),
-        json_string(
-            "Attach its data volume again, or start the members that still have their data"),
-        MANUAL_LINK("empty-nodes-wait-for-their-cluster"));
+    static const uint16_t RULES[] = {
+        RULE_AWAITS_OWN_CLUSTER, RULE_BACKUPS_OF_EARLIER, RULE_REPOSITORY_UNREAD};
+
+    for (size_t i = 0; i < HA_COUNT_OF(RULES); i++) {
+        const json_t *page = find_waiting(answers, RULES[i]);
+        struct advice advice;
+
+        if (page != NULL && advice_read(page, &advice)) {
+            return make_notice(RULES[i] == RULE_REPOSITORY_UNREAD ? "awaits_repository"
+                                                                  : "awaits_cluster",
+                               json_sprintf("EMPTY: %s: %s", address_of(page), advice.why),
+                               json_string(advice.act),
+                               MANUAL_LINK("empty-nodes-wait-for-their-cluster"));
+        }
+    }
+    return NULL;
 }
 
 json_t *
@@ -173,13 +183,12 @@ identity_notice(const struct context *c, const struct answers *answers, const js
 {
     const json_t *moved = find_waiting(answers, RULE_AWAITS_MOVE);
     const bool is_served = picture_head(best)[0] != 0; /* then an empty node is a mere warning */
-    const json_t *empty = is_served ? NULL : find_waiting(answers, RULE_AWAITS_OWN_CLUSTER);
     json_t *two = notice_two_clusters(answers);
 
     return two != NULL     ? two
            : moved != NULL ? notice_move(c, moved)
-           : empty != NULL ? notice_empty(empty)
-                           : NULL;
+           : is_served     ? NULL
+                           : notice_empty(answers);
 }
 
 void

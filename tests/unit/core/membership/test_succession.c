@@ -229,7 +229,7 @@ a_lost_disk_and_an_old_list_found_no_second_cluster(void **unused)
 }
 
 static void
-a_majority_without_its_primary_founds_only_when_another_is_named(void **unused)
+a_majority_without_its_primary_founds_only_by_force(void **unused)
 {
     (void)unused;
     lab_init(&lab, 3, 0, FAILOVER_AUTO);
@@ -237,9 +237,11 @@ a_majority_without_its_primary_founds_only_when_another_is_named(void **unused)
     start(2, "ddd");
     lab_run(&lab, 20000);
     assert_int_equal(lab.nodes[1].core.durable.id | lab.nodes[2].core.durable.id, 0);
-    assert_int_equal(lab.nodes[1].core.rule, RULE_FOUNDS_WITH_PRIMARY);
-    lab_request_declare(&lab, 1, 1);
-    lab_run(&lab, 5000);
+    assert_int_equal(lab.nodes[1].core.rule, RULE_FOUNDERS_MISSING);
+    agent_give(&lab.nodes[1],
+               &(struct event){.type = EVENT_REQUEST,
+                               .request = {.token = 1, .type = REQUEST_CREATE, .is_forced = true}});
+    lab_run(&lab, 10000);
     lab_request_declare(&lab, 1, 1);
     assert_true(lab_run_until_healthy(&lab, 1, 30000));
 }
@@ -285,7 +287,7 @@ main(void)
         cmocka_unit_test(one_of_nine_voters_goes_when_its_successor_has_caught_up),
         cmocka_unit_test(one_becomes_three_and_two_and_one),
         cmocka_unit_test(a_lost_disk_and_an_old_list_found_no_second_cluster),
-        cmocka_unit_test(a_majority_without_its_primary_founds_only_when_another_is_named),
+        cmocka_unit_test(a_majority_without_its_primary_founds_only_by_force),
         cmocka_unit_test(only_a_lost_agent_takes_a_guide_and_only_one_of_its_cluster),
     };
 
