@@ -148,7 +148,7 @@ is_overtaken(const struct sim_node *n)
         if (m->is_on && core->proposer.is_busy && core->proposer.command.type == COMMAND_APPOINT) {
             is_proposed = true;
             seen.appointing_term = core->raft.term;
-        } else if (m->is_on && core->raft.is_ready && core->raft.term > seen.appointing_term) {
+        } else if (m->is_on && core->raft.is_ready && core->raft.term >= seen.appointing_term) {
             seen.appointing_term = 0;
         }
     }
