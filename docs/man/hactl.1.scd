@@ -1133,6 +1133,35 @@ example in a script, *hactl* does not ask.
 
 	Example: hactl gateway
 
+*lockouts*
+	Gateways (the proxies that applications connect to) before Hawser 0.7.0 could check logins
+	less strictly. Before you update them, `hactl lockouts` lists the access rules and roles
+	whose clients might no longer be able to log in, and how to fix each. It changes nothing.
+
+	The `hactl lockouts` command logs in to the primary in the same way as `hactl query`. It
+	reads the gateways' variables `PGPOOL\_HBA`, `HA\_CLIENT\_TLS` and `HAPOOL\_PRELOAD` from
+	its own environment. It exits with code 0 if it finds nothing, with code 1 if it lists a
+	rule or a role, and with another code if it could not check.
+
+	*--was-lenient*
+		The running gateways do not have HA\_GATEWAY\_LOGINS=strict.
+
+	*--was-listed*
+		The running Pgpool-II gateways do not have PGPOOL\_SCRAM=all.
+
+	*--password*
+		Prompt for the role's password.
+
+	*-U*, *--user* ROLE
+		The PostgreSQL role to log in as (default: POSTGRES\_USER, or postgres if that is not
+		set). The `query` command also accepts *--username*.
+
+	*-d*, *--database* NAME
+		The database to use (default: POSTGRES\_DB, then POSTGRES\_USER, then postgres). The
+		\`query` and `backups` commands also accept *--dbname*.
+
+	Example: hactl lockouts *--was-lenient* *--was-listed*
+
 *ca*
 	The `hactl ca` command prints the CA certificates that clients need to verify TLS
 	connections to the cluster's PostgreSQL servers, proxies and HTTP API. If hactl cannot

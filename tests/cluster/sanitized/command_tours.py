@@ -63,6 +63,7 @@ def routine_commands_work_on_a_new_installation(run):
         inspect_cluster(lab, n1)
         change_settings(lab, n1)
         hactl(lab, "reindex")
+        hactl(lab, "lockouts", "--was-lenient", "--was-listed")
     hactl(lab, "notify", "test")
     check(receiver.at("json"), "the test notification has not arrived")
     hactl(lab, "mute", "one_gateway", "4h")

@@ -22,7 +22,7 @@ SCENARIOS = {
     "command_tours.routine_commands_work_on_a_new_installation":
         "hactl: status, ui, doctor, activity, mute, notify, leader, members, explain, guarantee, "
         "events, log, audit, report, plan, declare, settings, hba, ident, roles, databases, tags, "
-        "scrub, reindex, level, uri, gateway, ca, certificate, help, completion",
+        "scrub, reindex, level, uri, gateway, lockouts, ca, certificate, help, completion",
     "cases_hactl.the_command_lines_of_the_migration_guide_work_as_they_stand":
         "hactl: list, topology, history, show-config, edit-config, dsn, query, version, reload, "
         "restart, reinit, flush, pause, resume, switchover, failover",

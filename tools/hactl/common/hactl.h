@@ -112,6 +112,8 @@ struct options {
     bool is_quiet;
     bool is_verbose;
     bool is_read_only;
+    bool was_lenient;
+    bool was_listed;
     bool is_forced;
     const char *dead; /* --dead, or NULL */
     bool is_dry_run;

@@ -286,6 +286,9 @@ static const struct option_row ROWS[] = {
     {"owner", 0, "ROLE", SOME, IN(app.owner), "For `app load`: the role that gets the objects whose owner cannot be kept (default: the application's role)."},
     {"drop-data", 0, NULL, SOME, IN(app.drops_data), "For `app remove`: also drop the database and its role."},
 
+    {"was-lenient", 0, NULL, SOME, IN(was_lenient), "The running gateways do not have HA_GATEWAY_LOGINS=strict."},
+    {"was-listed", 0, NULL, SOME, IN(was_listed), "The running Pgpool-II gateways do not have PGPOOL_SCRAM=all."},
+
     {"member", 'm', "NODE", SOME, IN(member), "Use the server on this machine."},
     {"read-only", 0, NULL, SOME, IN(is_read_only), "Prefer a standby to the primary."},
     {"command", 'c', "SQL", SOME, IN(query.command), "The SQL statements to run."},
