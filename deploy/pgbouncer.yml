@@ -15,7 +15,6 @@ services:
       HA_CLUSTER_ID: ${HA_CLUSTER_ID:-}
       PORT_DATABASE: ${PORT_DATABASE:-5432}
       HA_CLIENT_TLS: ${HA_CLIENT_TLS:-}
-      HA_GATEWAY_LOGINS: ${HA_GATEWAY_LOGINS:-}
       HA_POOLER_SECRET_FILE: /run/secrets/pooler_secret
       HA_HTTP_PORT: ${HA_HTTP_PORT:-8008}
       TZ: ${TZ:-Etc/UTC}

@@ -55,8 +55,10 @@ and it has these disadvantages:
   unchanged, which can lose writes.
 - Pgpool-II does not verify the identity of the database servers, and sends passwords even
   to a server that refuses TLS. Use it only on a network that you trust.
-- Pgpool-II ignores the setting *PGPOOL_SCRAM=all*, which lets every role log in without
-  sending its password in plain text, so its clients must use TLS.
+- Clients of Pgpool-II must use TLS, and send the password itself, unless their role is
+  listed in *PGPOOL_USERS_FILE*.
+- While there is no primary, Pgpool-II does not let clients wait. With
+  *PGPOOL_LOAD_BALANCE=on*, it connects them to a standby, where they cannot write.
 - Pgpool-II does not reuse database connections. When it is full, it refuses new clients
   immediately instead of letting them wait.
 - Pgpool-II must be restarted to load a new certificate.

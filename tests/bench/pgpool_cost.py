@@ -23,7 +23,7 @@ from pooler import POSTGRES
 import rest
 
 EVENTS = ("logins", "statements", "spread", "bystanders", "gap")
-ROLES = {"unlisted": "password inside TLS", "listed": "SCRAM from pool_passwd"}
+ROLES = {"unlisted": "SCRAM with a look-up", "listed": "SCRAM from pool_passwd"}
 BY_HAND = """backend_clustering_mode = 'streaming_replication'
 listen_addresses = '*'
 load_balance_mode = off

@@ -41,7 +41,7 @@ class Bench(pgpool_passing.Bench):
 
     def login_cpu(self) -> Iterator[pgpool_cost.Row]:
         self.ours.stop_agent()
-        self.ours.start(PGPOOL_SCRAM="all", PGPOOL_USERS_FILE="", PGPOOL_NUM_INIT_CHILDREN="100")
+        self.ours.start(PGPOOL_USERS_FILE="", PGPOOL_NUM_INIT_CHILDREN="100")
         self.bouncer.start(PGBOUNCER_CONF="default_pool_size=60")
         self.ours.wait_right()
         self.bouncer.wait_right()

@@ -9,8 +9,6 @@
 
 #include "tools/hapool/hapool.h"
 
-struct hapool_agents; /* agents/agents.h */
-
 /* When a driver wants to be called again, if the agents have no news before. */
 struct hapool_wake {
     int64_t at;
@@ -36,11 +34,8 @@ struct hapool_driver {
     /* Optional: what is to be done as the container's user, before hapool becomes postgres. */
     void (*prepare)(const struct hapool_config *config);
 
-    /* Optional: asks the agents for more than `fact`, without waiting. True when it has news. */
-    bool (*ask)(struct hapool_agents *agents, const struct hapool_fact *fact);
-
     /* Optional: reads secrets of its own, which may be root's alone; sets `is_new` if they are. */
-    int (*read_secrets)(const struct hapool_config *config, bool *is_new, struct err *err);
+    int (*read_secrets)(bool *is_new, struct err *err);
 
     /* Writes the files and starts the pooler. Its process id, or < 0. */
     pid_t (*start)(const struct hapool_config *config,

@@ -177,9 +177,8 @@ read_files(struct hapool *h, bool *is_new, struct err *err)
         *is_new = true;
     }
     rc = rc == HA_OK ? tls_files_read(&h->tls, err) : rc;
-    return rc == HA_OK && h->driver->read_secrets != NULL
-               ? h->driver->read_secrets(&h->config, is_new, err)
-               : rc;
+    return rc == HA_OK && h->driver->read_secrets != NULL ? h->driver->read_secrets(is_new, err)
+                                                          : rc;
 }
 
 /* Follows the files of secrets and certificates. `is_new`: the pooler reloads in any case. */
@@ -187,10 +186,9 @@ static void
 keep_files(struct hapool *h, bool is_new)
 {
     const uid_t uid = geteuid();
-    const bool has_news = h->driver->ask != NULL && h->driver->ask(h->agents, &h->fact);
     struct err err = {0};
 
-    if (is_new || has_news || clock_ms() >= h->files_at) {
+    if (is_new || clock_ms() >= h->files_at) {
         h->files_at = clock_ms() + FILES_MS;
         REQUIRE(!h->is_root || seteuid(0) == 0, "the saved user can be taken again");
         if (read_files(h, &is_new, &err) != HA_OK && strcmp(err.text, h->files_err.text) != 0) {
@@ -460,12 +458,6 @@ run(struct hapool *h)
     secrets_warn(&h->config.secrets, warn, NULL);
     if (env_check_removed(&err) != HA_OK) {
         warn(NULL, err.text);
-    }
-    if (!h->config.is_strict) {
-        warn(NULL,
-             "HA_GATEWAY_LOGINS=lenient: hostssl rules do not force this gateway's clients to use "
-             "TLS, and Pgpool-II gets the passwords of configured superusers. To prevent both, set "
-             "HA_GATEWAY_LOGINS=strict");
     }
     if (pooler_log_open(&err) != HA_OK) {
         hapool_say("start", CANNOT_START "%s", err.text);

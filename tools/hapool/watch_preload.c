@@ -160,11 +160,10 @@ insert(struct login *login, size_t at, const char *bytes, size_t n)
 static void
 mark_as_plain(struct login *login)
 {
-    const char *wanted = getenv(WATCH_VARIABLE);
     const bool is_startup = number_at(login->packet + LENGTH) >> 16 == 3;
     const char byte = GATEWAY_PLAIN_BYTE;
 
-    if (wanted == NULL || wanted[0] != '1' || !is_startup) {
+    if (!is_startup) {
         return;
     }
     if (login->mark == WATCH_MARK_PARAMETER) {

@@ -13,10 +13,6 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-/* From hapool, as an argument of env(1): whether clients without TLS are marked. */
-#define WATCH_VARIABLE "HAPOOL_MARK_PLAIN"
-#define WATCH_ARGUMENT(is_marking) ((is_marking) ? WATCH_VARIABLE "=1" : WATCH_VARIABLE "=0")
-
 /* See fence/gateway_login.h. */
 enum watch_mark { WATCH_MARK_PARAMETER, WATCH_MARK_ROLE };
 

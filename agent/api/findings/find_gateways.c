@@ -484,9 +484,8 @@ find_refused_copies(const struct finder *f)
                                           g->refused_copies);
 
             finding_advise(finding,
-                           "Set PGPOOL_SCRAM=all in hawser.env (or compose.yml). If you have a "
-                           "PGPOOL_USERS_FILE, remove these roles from it. Then deploy again. The "
-                           "gateway will no longer need copies of their passwords.",
+                           "Remove these roles from the file PGPOOL_USERS_FILE, and deploy again. "
+                           "They then log in with the passwords that PostgreSQL has.",
                            NULL);
             put_text(finding, "subject", g->host);
             finding_set_item(finding, g->name);

@@ -222,12 +222,11 @@ add_promotion(const struct gateway_wish *wish,
     }
 }
 
-/* Without a primary, a server that still serves stays. Otherwise a standby takes its place: in a
- * standby cluster, and where readers have no port of their own. Returns the node, or -1. */
+/* Without a primary, a server that still serves stays. Otherwise a standby takes its place, but
+ * only a standby cluster wants one then. Returns the node, or -1. */
 static int
 choose_one_server(const struct gateway_wish *wish, const struct gateway_facts *view)
 {
-    const bool takes_any = view->read_port == 0;
     int standby = -1;
 
     if (wish->has_primary) {
@@ -235,12 +234,11 @@ choose_one_server(const struct gateway_wish *wish, const struct gateway_facts *v
     }
     for (uint32_t i = 0; i < view->n_nodes; i++) {
         const uint8_t want = wish->nodes[i].want;
-        const bool is_usable = want == GATEWAY_WANT_KEEP && !wish->nodes[i].is_suspect;
 
         if (view->nodes[i].state == GATEWAY_NODE_UP && want != GATEWAY_WANT_AWAY) {
             return (int)i;
         }
-        if (standby < 0 && (want == GATEWAY_WANT_STANDBY || (is_usable && takes_any))) {
+        if (standby < 0 && want == GATEWAY_WANT_STANDBY) {
             standby = (int)i;
         }
     }

@@ -24,7 +24,8 @@ agent_catalog_follow(struct agent *agent, const struct document *doc, struct doc
 /* Reads HA_HBA_FILE, HA_IDENT_FILE and the roles' password files again. */
 void agent_declared_reload(struct agent *agent);
 
-/* GET /hawser/logins: the declared roles that have a password file, and its name. */
+/* GET /hawser/logins: the declared roles that have a password file, and its name. Gateways before
+ * 0.7.0 need it during an update. */
 void agent_declared_on_logins(struct agent *agent,
                               const struct http_request *request,
                               struct http_exchange *exchange);

@@ -96,8 +96,7 @@ def a_copy_of_a_password_that_the_server_refuses_is_a_finding(run):
     wait_named("it's")
     n1.sql("""ALTER ROLE "it's" PASSWORD 'old'; ALTER ROLE shop PASSWORD 'new'""")
     wait_named("shop")
-    follow(lab, "gateway_password",
-           before=asks_for("PGPOOL_SCRAM=all", lambda: correct(gateway, PGPOOL_SCRAM="all")))
+    follow(lab, "gateway_password", before=asks_for("PGPOOL_USERS_FILE", lambda: correct(gateway)))
 
 
 @scenario

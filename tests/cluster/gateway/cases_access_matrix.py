@@ -286,38 +286,17 @@ def restart_poolers(lab, **env):
 
 
 @sharing
-def strict_logins_keep_to_tls_and_lenient_ones_work_as_before(_run, lab):
+def the_gateways_own_demands_for_tls_hold_at_every_port(_run, lab):
     g = lab.gateways[0]
     ports = [port for pooler in lab.poolers for port in ports_of(pooler)]
-    restart_poolers(lab, PGPOOL_SCRAM="listed")
-    for node in (*lab.nodes, g):
-        node.exec("sh", "-c", "mkdir -p /run/secrets/roles && umask 077 &&"
-                  " cat > /run/secrets/roles/shared", input=PASSWORD)
-    declared = {"boss": "superuser", "copier": "replication", "clerk": "nosuperuser"}
-    for role, attribute in declared.items():
-        lab.hactl("roles", "set", role, "login", attribute, "password_file=shared", check=True)
-    load_rules(lab, LOCKS["hostssl"].format("clerk"))
-
-    def held():
-        text = g.exec("cat", "/run/hapool/pool_passwd").stdout
-        return [role for role in declared if f"\n{role}:" in text]
-    wait_for("one password", lambda: held() == ["clerk"], 30, every=0.3, saw=held)
-    g.wait_logged("it has the attribute superuser")
     for port in ports_of(g):
-        wait_in(port, "boss")
         check(gets_in(port, "wary") and gets_in(port, "wary", "postgres", False)
               and not gets_in(port, "wary", tls=False), f"PGPOOL_HBA does not hold at {port}")
 
-    restart_poolers(lab, HA_GATEWAY_LOGINS="")
-    side_by_side(wait_in, [(port, role, database, False) for port in ports for role, database in
-                           (("boss", "shop"), ("wary", "shop"), ("clerk", "postgres"))])
-    for pooler in lab.poolers:
-        pooler.wait_logged("HA_GATEWAY_LOGINS=lenient")
-
-    restart_poolers(lab, HA_GATEWAY_LOGINS="strict", HA_CLIENT_TLS="required")
+    restart_poolers(lab, HA_CLIENT_TLS="required")
     for port in ports:
         wait_in(port, "app")
         before = lines_about(lab, port, "app")
         check(not gets_in(port, "app", tls=False), f"{port} does not require TLS")
         wait_for(f"a line of {port}", lambda: lines_about(lab, port, "app") > before, 10)
-    restart_poolers(lab, HA_CLIENT_TLS="", PGPOOL_SCRAM="all")
+    restart_poolers(lab, HA_CLIENT_TLS="")

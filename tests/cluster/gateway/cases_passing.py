@@ -267,7 +267,8 @@ def answers_to(g, data, tls):
 
 @sharing
 def a_login_may_be_slow_or_hasty_but_not_malformed(_run, lab):
-    g, version = gateway(lab, PGPOOL_SCRAM="listed"), struct.pack("!i", PROTOCOL)
+    g, version = gateway(lab), struct.pack("!i", PROTOCOL)
+    lab.hactl("hba", "add", "hostssl all unlisted all password", check=True)
     for tls in False, True:
         for body, sqlstate in ((version, b"08P01"), (version + b"user\0app", b"08P01"),
                                (version + b"user\0app\0name\0", b"08P01"), (b"\0\2\0\0", b"0A000")):
@@ -284,6 +285,7 @@ def a_login_may_be_slow_or_hasty_but_not_malformed(_run, lab):
             labs.let_pass(7)
             sock.sendall(rest)
             check(b"early" in sock.makefile("rb").read(), "a slow client cannot log in")
+    lab.hactl("hba", "remove", "1", check=True)
 
 
 @sharing

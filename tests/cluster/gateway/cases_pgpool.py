@@ -5,6 +5,7 @@ third gateway of PGPOOL_HOSTS that accepts and stays silent throughout. Each beg
 is healthy and all gateways see what is, and a failed one takes the cluster along. Those that are
 `balancing` share one with asynchronous commits, two witnesses, and one port for writes and reads.
 """
+import concurrent.futures
 import contextlib
 import os
 import re
@@ -78,7 +79,7 @@ def with_one_port(function):
 
 
 def on_both_of_five(function):
-    """Each cluster has asynchronous commits, two witnesses, and reads at one port."""
+    """Each cluster has asynchronous commits, two witnesses, and no read port in use."""
     return on_both(function, with_one_port)
 
 
@@ -412,9 +413,10 @@ def hear(gateway):
 
 
 @on_both_of_five
-def reads_go_on_while_there_is_no_primary(run, lab):
+def no_client_gets_a_standby_while_there_is_no_primary(_run, lab):
     """Paused, so nobody is appointed; the primary's node is off. One gateway is told by the agents,
-    the other, which none of them reaches, hears it from its hapool."""
+    the other, which none of them reaches, hears it from its hapool. While the logins wait, the
+    majority is lost too."""
     told, quiet = lab.gateways
     deafen(quiet)
     said = len(quiet.log_text())
@@ -424,21 +426,32 @@ def reads_go_on_while_there_is_no_primary(run, lab):
         t.wait("R", labs.boottime_ns())
     check(lab.hactl("pause").returncode == 0, "hactl pause")
     old.power_off()
-    for g, t in zip((told, quiet), traffics):
+    for g in lab.gateways:
         g.wait_detached(old)
-        let_go = labs.boottime_ns()
-        labs.wait_for("20 reads without a primary",
-                      lambda t=t, at=let_go: len(t.lines("R", at)) > 20, 60)
-        check(not t.lines("W", let_go), "a write without a primary")
-        run.note(f"longest read gap {t.gap_ms('R', let_go - 10**10):.0f} ms")
+    let_go = labs.boottime_ns()
+
+    def log_in(g):
+        command, env = g.psql(60)
+        return labs.run(*command, "-c", "SELECT 1", env={**env, "PGCONNECT_TIMEOUT": "60"},
+                        check=False).stderr
+    witnesses = [n for n in lab.nodes if n not in lab.databases]
+    for n in witnesses:
+        freeze(n)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        errors = list(pool.map(log_in, lab.gateways))
+    for n in witnesses:
+        freeze(n, signal.SIGCONT)
+    check(all("the cluster has no primary database server" in e for e in errors), errors)
+    check(not any(t.lines(kind, let_go) for t in traffics for kind in "RW"), "a client got in")
     check(not lab.writable(), "somebody was promoted during a pause")
     labs.wait_for("hapool to tell its repair", lambda: "repair:" in quiet.log_text()[said:])
-    check(lab.hactl("resume").returncode == 0, "hactl resume")
+    labs.wait_for("hactl resume", lambda: lab.hactl("resume").returncode == 0)
     old.start()
     hear(quiet)
     lab.wait_healthy()
-    for t in traffics:  # a standby refuses writes meanwhile
-        audit(lab, t, may_lose=in_flight(lab), refused=len(t.lines("w")))
+    for t in traffics:
+        t.wait("W", let_go)
+        audit(lab, t, may_lose=in_flight(lab))
 
 
 # ---- standbys that fail ----

@@ -24,7 +24,6 @@ import gateways
 from gateways import labs
 import polling
 import pooler_login
-import rest
 import stale
 from wire_session import PROTOCOL, message, strings
 
@@ -33,10 +32,8 @@ import wire  # noqa: E402
 
 SUPERUSER = ("postgres", gateways.SUPER)
 DEFAULTS = {"PGPOOL_LOAD_BALANCE": "", "PGPOOL_CONF": "", "PGPOOL_HBA": "", "PGPOOL_DRAIN_MS": "",
-            "PGPOOL_USERS_FILE": "", "HA_CLIENT_TLS": "", "HA_ROLE_SECRETS_DIR": "",
-            "HAPOOL_PGPOOL": gateways.PGPOOL, "HAPOOL_PRELOAD": "", "PGPOOL_QUEUE_MS": "",
-            "PGPOOL_SCRAM": "",  # cases_scram.py has the logins of a new installation
-            "HA_GATEWAY_LOGINS": ""}  # the servers require TLS, and some clients here have none
+            "PGPOOL_USERS_FILE": "", "HA_CLIENT_TLS": "",
+            "HAPOOL_PGPOOL": gateways.PGPOOL, "HAPOOL_PRELOAD": "", "PGPOOL_QUEUE_MS": ""}
 ODD = [("app", gateways.APP), ("Mixed Case", " blanks "), ("a:b'c\"d\\e", "TEXTa\\b"),
        ("ñandú", "md5" + "0" * 31), ("x" * 63, "y" * 500), ("all", "AES#=")]
 WHERE = "SELECT host(inet_server_addr())"
@@ -46,7 +43,7 @@ STANDBY_ONLY = "backend_weight0=0"
 def shared(run):
     lab = SHARED["lab"]
     if lab is None:
-        lab = new_lab(run, nodes=2, lease_ms=20000, env={"HA_CLIENT_TLS": "required"})
+        lab = new_lab(run, nodes=2, lease_ms=20000)
         lab.is_kept = False
         SHARED["lab"] = lab
         lab.up()
@@ -125,11 +122,11 @@ def open_session(g, begin="BEGIN;"):
     return p
 
 
-def requests(g, login, database="postgres", pause_s="0"):
+def requests(g, login, database="postgres"):
     """The numbers of the requests for authentication that a client with TLS gets, and its answer.
     It knows only the clear text."""
     return g.lab.client(sys.executable, f"{os.path.dirname(__file__)}/plain_client.py", g.ip,
-                        str(g.sql_port), *login, database, pause_s).stdout.strip()
+                        str(g.sql_port), *login, database).stdout.strip()
 
 
 def posing_as(lab, program, version):
@@ -267,8 +264,6 @@ def the_next_client_of_pgpool_reuses_a_server_connection(_run, lab):
     primary, login = lab.nodes[0], kept_role(lab, "kept")
     g = gateway(lab)
     wait_reused(g, login)
-    said = {requests(g, login, "kept") for _ in range(6)}
-    check(said == {"3 0 ready"}, f"a client is asked by {said}")
     for _ in range(4):
         said = ask(g, "SHOW application_name; SHOW work_mem", login, "kept",
                    application_name=r"'a\';SET work_mem=\'77'")
@@ -277,12 +272,6 @@ def the_next_client_of_pgpool_reuses_a_server_connection(_run, lab):
     lab.hactl("hba", "insert", "1", "host kept kept all reject", check=True)
     check_locked_out(g, login, "kept", "a rule of pg_hba.conf")
     lab.hactl("hba", "remove", "1", check=True)
-    wait_login(g, login, "kept")
-    requests(g, login, "kept")
-    primary.sql("ALTER ROLE kept NOLOGIN")
-    said = requests(g, login, "kept", "5")
-    check(said in ("3", "3 0"), f"a slow client got in: {said}")
-    primary.sql("ALTER ROLE kept LOGIN")
     wait_login(g, login, "kept")
     primary.sql("DROP DATABASE kept", "CREATE DATABASE kept")
 
@@ -295,7 +284,7 @@ def the_next_client_of_pgpool_reuses_a_server_connection(_run, lab):
 
 
 @sharing
-def listed_and_declared_roles_log_in_through_pgpool_by_scram(_run, lab):
+def the_roles_of_pool_passwd_log_in_through_pgpool_by_scram(_run, lab):
     primary = lab.nodes[0]
     listed = [SUPERUSER, ("list ed", "TEXT a:b\\c " + "z" * 113), ("fenced", "x")]
     for name, password in listed[1:] + [("unlisted", "y")]:
@@ -312,24 +301,16 @@ def listed_and_declared_roles_log_in_through_pgpool_by_scram(_run, lab):
         check(plain(login) == login[0] and logs_in(g, login), plain(login))
         check(requests(g, login) == "10", f"{login[0]} is asked by {requests(g, login)}")
         check("authentication failed" in plain((login[0], login[1][:-1])), "a part of it is taken")
-    check(plain(listed[2], "template1") == "fenced" and "pool_hba.conf" in plain(listed[2])
-          and requests(g, listed[2], "template1") == "10", "PGPOOL_HBA does not hold for it")
-    check("SSL off" in plain(("unlisted", "y")), plain(("unlisted", "y")))
+    check(all("pool_hba.conf" in plain(listed[2], d) for d in ("template1", "postgres"))
+          and logs_in(g, listed[2], "template1"), "PGPOOL_HBA does not hold for it")
+    check(plain(("unlisted", "y")) == "unlisted", plain(("unlisted", "y")))
+    lab.hactl("hba", "add", "host all unlisted all password", check=True)
     check(requests(g, ("unlisted", "y")) == "3 0 ready", requests(g, ("unlisted", "y")))
     check(requests(g, ("unlisted", "y$")) == "3", "a password without its end is taken")
+    lab.hactl("hba", "remove", "1", check=True)
     said = g.exec("sh", "-c", "cd /run/hapool; stat -c %a pool_passwd; stat -fc %T .").stdout
     check(said.split() == ["600", "tmpfs"], said)
 
-    declared = [("de:clared", gateways.APP), ("lengthy", "y" * 125)]
-    for k, (name, password) in enumerate(declared):
-        for node in (*lab.nodes, g):
-            node.exec("sh", "-c", "mkdir -p /run/secrets/roles && umask 077 &&"
-                      f" cat > /run/secrets/roles/s{k}", input=password + "\n")
-        lab.hactl("roles", "set", name, "login", f"password_file=s{k}", check=True)
-    labs.wait_for("the declared role to need no TLS", lambda: plain(declared[0]) == "de:clared", 30,
-                  saw=lambda: plain(declared[0]))
-    g.wait_logged("the role lengthy can log in through Pgpool-II only with TLS")
-    wait_login(g, declared[1])
     lab.secret_file("users", "postgres:x\nhUsH\n")
     g.wait_logged("/users: line 2: use the form ROLE:PASSWORD; "
                   "the gateway keeps using the previous files")
@@ -341,12 +322,8 @@ def listed_and_declared_roles_log_in_through_pgpool_by_scram(_run, lab):
               and ("(role a)" in done.stderr) == text.startswith("a:")
               and "hUsH" not in done.stderr, f"{text}: {done.stderr}")
     lab.secret_file("users", f"\ufeff # ours\r\n \r\n postgres :{gateways.SUPER}\r\n")
-    lab.secret_file("s0", declared[0][1])  # so that Pgpool is to reload while it starts
-    g = gateway(lab, HA_CLIENT_TLS="required", HA_ROLE_SECRETS_DIR=f"{lab.dir}/secrets", **users)
-    labs.wait_for("SCRAM for the declared role", lambda: requests(g, declared[0]) == "10", 30)
+    g = gateway(lab, HA_CLIENT_TLS="required", **users)
     check("SSL off" in plain(SUPERUSER) and requests(g, SUPERUSER) == "10", plain(SUPERUSER))
-    for name, _ in declared:
-        lab.hactl("roles", "unset", name, check=True)
 
 
 @sharing
@@ -566,13 +543,13 @@ def a_login_that_fails_at_pgpool_names_its_cause(_run, lab):
     for login, database, cause in (
             (("told", "y"), "postgres", 'password authentication failed for user "told"'),
             (("stale", "old"), "postgres", 'password authentication failed for user "stale"'),
-            (("locked", "x"), "postgres", "is not permitted to log in"),
+            (("locked", "x"), "postgres", 'password authentication failed for user "locked"'),
             (("told", "x"), "nowhere", 'database "nowhere" does not exist')):
         said = ask(g, "", login, database, sslmode="require")
         check(cause in said, said)
     with open(f"{labs.ROOT}/docs/troubleshooting.md", encoding="utf-8") as f:
         page = f.read()
-    for login, words in ((("told", "x"), "SSL off"),
+    for login, words in ((SUPERUSER, "SSL off"),
                          (("stale", "y"), "or password does not exist in backend")):
         said = ask(g, "", login, sslmode="disable")
         check(words in said and words in page, said)
@@ -624,7 +601,7 @@ def slow_forks(g):
 @contextlib.contextmanager
 def failing_logins(g, n_clients):
     address, is_over = address_of(g), threading.Event()
-    packet = message("", struct.pack("!i", PROTOCOL) + strings("user", "nobody", ""))
+    packet = message("", struct.pack("!i", PROTOCOL) + strings("user", "postgres", ""))
 
     def knock():
         while not is_over.is_set():
@@ -718,28 +695,3 @@ def pgpool_follows_new_secrets_and_certificates_without_a_restart(_run, lab):
     lab.nodes[1].start()
     lab.wait_healthy()
     g.wait_right()
-
-
-@only_full
-def new_sessions_wait_in_pgpool_for_the_next_primary(run):
-    """With HA_WAIT_MS. A second gateway without it shows that there was reason to wait."""
-    lab = new_lab(run, nodes=2, witnesses=1, gateways=2, failover="auto", lease_ms=4000,
-                  pgpool_env={"PGPOOL_READ_PORT": ""}, is_sync=False)
-    run.labs.append(lab)
-    lab.up()
-    lab.start()
-    lab.create_ledger()
-    lab.gateways[0].env = {**DEFAULTS, "HA_WAIT_MS": "600000"}
-    old = rest.wait(lab)
-    lab.start_gateways()
-    waiting, hasty = [lab.traffic(g.ip, writers=1, readers=0) for g in lab.gateways]
-    waiting.wait("W", 0)
-    lab.hactl("pause", check=True)
-    old.power_off()
-
-    def refused(traffic):
-        return [w for w in traffic.lines("w") if w[3] == "25006"]
-    labs.wait_for("the standby to refuse writes", lambda: len(refused(hasty)) > 20, 90, every=0.2)
-    lab.hactl("resume", check=True)
-    waiting.wait("W", 0, host=lab.wait_successor(old).ip)
-    check(not refused(waiting), f"{len(refused(waiting))} writes went to the standby")

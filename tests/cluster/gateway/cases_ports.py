@@ -181,8 +181,8 @@ def without_a_standby_the_primary_serves_the_read_port(_run, lab):
 
 
 @sharing
-def without_a_primary_the_usual_port_says_so_or_reads_as_it_did(_run, lab):
-    """The second gateway has the environment of an earlier release."""
+def without_a_primary_the_usual_port_says_so_and_the_read_port_serves(_run, lab):
+    """The second gateway has no read port."""
     (g, plain), old = lab.gateways, lab.primary()
     new = others(lab, old)[-1]
     plain.power_off()
@@ -198,7 +198,8 @@ def without_a_primary_the_usual_port_says_so_or_reads_as_it_did(_run, lab):
     g.wait_well()
     check(plain.exec("grep", "^search_primary", "/run/hapool/pgpool.conf").stdout.endswith(" 1\n"),
           "a long search on one standby would delay the promotion of another")
-    labs.wait_for("a read at the usual port", lambda: visit(plain, PORT) in standbys)
+    said = visit(plain, PORT)
+    check("the cluster has no primary database server" in said, said)
     lab.hactl("declare", new.ip, "--wait", check=True)
     for each in lab.gateways:
         labs.wait_for("the new primary", lambda each=each: visit(each, PORT) == new.ip)

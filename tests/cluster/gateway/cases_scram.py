@@ -1,4 +1,4 @@
-"""A login at a new installation's Pgpool-II is a login at PostgreSQL, which is the judge here."""
+"""A login at Pgpool-II is a login at PostgreSQL, which is the judge here."""
 import base64
 import collections
 import concurrent.futures
@@ -217,7 +217,7 @@ def no_pooled_connection_outlives_a_change_of_its_role(_run, lab):
 
 @sharing
 def no_pooled_connection_of_pool_passwd_outlives_a_change_of_its_role(_run, lab):
-    g = gateway(lab, PGPOOL_SCRAM="", PGPOOL_USERS_FILE=users_file(lab, "kept", "kept:one\n"))
+    g = gateway(lab, PGPOOL_USERS_FILE=users_file(lab, "kept", "kept:one\n"))
     check_changes_under_a_login(lab, g, "kept")
 
 
@@ -293,8 +293,8 @@ def logins_that_race_with_changes_of_their_role_get_the_right_verdict(run, lab):
 
 @sharing
 def a_new_session_at_pgpool_has_todays_settings_and_database(_run, lab):
-    """Also in an existing installation, with and without a copy of the password."""
-    copies = {"PGPOOL_USERS_FILE": users_file(lab, "set", "set2:one\n"), "PGPOOL_SCRAM": ""}
+    """With and without a copy of the password."""
+    copies = {"PGPOOL_USERS_FILE": users_file(lab, "set", "set2:one\n")}
     with superuser(lab.nodes[0]) as admin:
         for name, env in (("set0", {}), ("set1", copies), ("set2", copies)):
             g, login = gateway(lab, **env), create_application(lab, name)
@@ -445,15 +445,13 @@ def a_proof_may_come_late_or_together_with_a_statement(_run, lab):
 @sharing
 def a_client_that_does_not_answer_loses_its_session_of_pgpool(_run, lab):
     logins = [create_application(lab, name) for name in ("mute", "mute_copy")]
-    for scram in ("all", "listed"):
-        g = gateway(lab, PGPOOL_SCRAM=scram, PGPOOL_NUM_INIT_CHILDREN="1",
-                    PGPOOL_CONF="authentication_timeout=2",
-                    PGPOOL_USERS_FILE=users_file(lab, "mute", "mute_copy:one\n"))
-        for login in logins:
-            got = verdict(at(g), login, True, lambda n, m: m[:7] if b"SCRAM" not in m else m)
-            check(got.state == "closed", f"{scram}, {login}: {got}")
-            with contextlib.closing(Session(at(g), "one", [], user=login[0])) as s:
-                s.value("SELECT pg_sleep(2.2)")  # the limit ends with the login
+    g = gateway(lab, PGPOOL_NUM_INIT_CHILDREN="1", PGPOOL_CONF="authentication_timeout=2",
+                PGPOOL_USERS_FILE=users_file(lab, "mute", "mute_copy:one\n"))
+    for login in logins:
+        got = verdict(at(g), login, True, lambda n, m: m[:7] if b"SCRAM" not in m else m)
+        check(got.state == "closed", f"{login}: {got}")
+        with contextlib.closing(Session(at(g), "one", [], user=login[0])) as s:
+            s.value("SELECT pg_sleep(2.2)")  # the limit ends with the login
 
 
 @sharing

@@ -1,18 +1,16 @@
 """A client that, like some drivers, answers one request for a password in clear text and no other.
 
-usage: plain_client.py HOST PORT USER PASSWORD DATABASE PAUSE_S
+usage: plain_client.py HOST PORT USER PASSWORD DATABASE
 Prints the number of each request for authentication (0 is success), and `ready` if it has a
-session. It pauses before it sends the password. One that ends with $ is sent without that sign and
-without its NUL.
+session. A password that ends with $ is sent without that sign and without its NUL.
 """
 import socket
 import ssl
 import struct
 import sys
-import time
 
 
-def main(host, port, user, password, database, pause_s):
+def main(host, port, user, password, database):
     plain = socket.create_connection((host, int(port)), timeout=60)
     plain.sendall(struct.pack("!II", 8, 80877103))
     assert plain.recv(1) == b"S"
@@ -29,7 +27,6 @@ def main(host, port, user, password, database, pause_s):
         if head[:1] == b"R":
             print(body[3], end=" ")
             if body[3] == 3:
-                time.sleep(float(pause_s))
                 send(b"p", (password[:-1] if password.endswith("$") else password + "\0").encode())
             elif body[3] != 0:
                 return

@@ -40,6 +40,7 @@ COMMANDS_WITHOUT_STANDBYS = ("leader", "status", "doctor")
 
 # Of the release's interface. CHANGELOG.md has the upgrade step for each.
 REMOVED = {"GATEWAY_USERS", "HA_EVENTS", "HA_LEGACY_SECRETS", "PGPOOL_MAX_POOL",
+           "HA_GATEWAY_LOGINS", "PGPOOL_ROLE_SECRETS", "PGPOOL_SCRAM",
            ".import_keeps_sizes", "hawser_fresh_read_warnings_total",
            "hawser_lease_left_milliseconds", "hawser_log_lost"}
 

@@ -113,6 +113,7 @@ def pgpool_and_haproxy_give_nothing_away(run):
     lab.start()
     node, g = lab.wait_healthy(), lab.gateways[0]
     on_sql.lay_traps(node, "/usr/sbin/pgpool")
+    lab.hactl("hba", "add", "host all eve all password", check=True)  # so that Pgpool asks for it
     g.env["POSTGRES_DB"] = "eves"
     lab.start_gateways()
     g.wait_well()

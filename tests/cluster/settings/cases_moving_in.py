@@ -110,7 +110,7 @@ def an_import_says_where_logins_can_differ(run):
             ({"postgresql": {"pg_hba": OPEN, "parameters": {"hba_file": "/x"}}},
              "has no access rules", "md5"),
             (SHAPES[1](["host all all 192.0.2.0/24 reject", *OPEN]), "gateway's address", "TLS"),
-            (SHAPES[1](["hostssl all all ::/0 md5"]), "HA_GATEWAY_LOGINS", "gateway's address"),
+            (SHAPES[1](["hostssl all all ::/0 md5"]), "+ hostssl all all", "gateway's address"),
             (SHAPES[1](["host all all all trust"]), "+ host all all all scram-sha-256", "gateway"),
             (SHAPES[0](OPEN), "bootstrap.pg_hba only once", "no access")):
         said = imported(run, config, "--dry-run")

@@ -224,12 +224,6 @@ startup_database(void)
     return "shop";
 }
 
-bool
-lookup_is_on(void)
-{
-    return true;
-}
-
 void
 lookup_verifier(SSL *server, struct scram_verifier *out)
 {

@@ -11,8 +11,6 @@
 #include "tests/unit/fuzz/scratch.h"
 #include "tools/hapool/pgpool/access/users.h"
 
-static struct hapool_config lenient;
-
 const unsigned fuzz_n_random = 2000;
 
 size_t
@@ -56,7 +54,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     (void)snprintf(path, sizeof path, "%s/users", scratch_file("users", text, len));
     (void)setenv("PGPOOL_USERS_FILE", path, 1);
     stderr = fopen("/dev/null", "we");
-    fuzz_was_read = users_read(&lenient, &is_new, &err) == HA_OK;
+    fuzz_was_read = users_read(&is_new, &err) == HA_OK;
     (void)fclose(stderr);
     stderr = real;
     REQUIRE(fuzz_was_read || (!is_new && users->n == n_before && strstr(err.text, "line ")),

@@ -20,8 +20,6 @@
 #include "tools/hapool/pgpool/access/users.h"
 #include "tools/hapool/pgpool/pgpool.h"
 
-static struct hapool_config lenient;
-
 static struct hapool_config config;
 static struct err err;
 
@@ -39,7 +37,7 @@ warnings_about(const char *password)
     assert_int_equal(setenv("PGPOOL_USERS_FILE", path, 1), 0);
     said[0] = 0;
     stderr = fmemopen(said, sizeof said, "w");
-    const int rc = users_read(&lenient, &is_new, &err);
+    const int rc = users_read(&is_new, &err);
 
     (void)fclose(stderr);
     stderr = real;

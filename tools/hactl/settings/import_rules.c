@@ -177,13 +177,11 @@ static void
 warn_of_gateways(const struct import_rules *im, const json_t *taken)
 {
     bool has_address = false;
-    bool has_tls = false;
     char field[64];
 
     for (size_t i = 0; i < json_array_size(taken); i++) {
         const char *line = picture_text(json_array_get(taken, i), "value");
 
-        has_tls |= names_contain("hostssl hostnossl", hba_rule_field(line, 0, field));
         has_address |= strcmp(field, "local") != 0 &&
                        !names_contain(SAME_AT_GATEWAYS, hba_rule_field(line, 3, field));
     }
@@ -192,10 +190,6 @@ warn_of_gateways(const struct import_rules *im, const json_t *taken)
          "some rules depend on the client's address, but for connections through a gateway, "
          "PostgreSQL sees only the gateway's address. These rules therefore treat all clients of a "
          "gateway the same. To distinguish them, use PGPOOL_HBA or a firewall");
-    warn(im,
-         has_tls,
-         "some rules depend on TLS, but the gateways require TLS from their clients only with "
-         "HA_GATEWAY_LOGINS=strict");
 }
 
 static enum exit_status

@@ -52,9 +52,6 @@ hapool_agents_post(struct hapool_agents *agents, const char *target, json_t *tak
  * believed. If the previous call `has_failed`, this one and the following go to another agent. */
 struct call *hapool_agents_tell(struct hapool_agents *agents, json_t *take_word, bool has_failed);
 
-/* As hapool_agents_post() without a body. */
-struct call *hapool_agents_get(struct hapool_agents *agents, const char *target);
-
 /* Why a call did not succeed; borrowed from the result. */
 const char *hapool_agents_trouble(const struct call_result *result);
 

@@ -13,7 +13,6 @@
 #include "tools/hapool/library.h"
 #include "tools/hapool/pgbouncer/drop.h"
 #include "tools/hapool/pgbouncer/ini.h"
-#include "tools/hapool/watch_preload.h"
 
 #define SETTLE_MS 3000
 #define SETTLE_LOOK_MS 2
@@ -30,8 +29,7 @@ pool_start(struct pool *pool,
     const struct console console = {.dir = config->run_dir, .port = port};
     char path[HAPOOL_PATH_MAX + 32];
     char preload[LIBRARY_VARIABLE_MAX];
-    const char *const argv[] = {
-        "env", preload, WATCH_ARGUMENT(config->is_strict), config->program, path, NULL};
+    const char *const argv[] = {"env", preload, config->program, path, NULL};
 
     console_close(&pool->console);
     console_close(&pool->pauser);

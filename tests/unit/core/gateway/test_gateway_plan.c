@@ -184,7 +184,7 @@ a_gateway_that_does_not_balance_gets_one_server(void **state)
         {"P-S", "aPS", "D2 D0 A1 ", RULE_GATEWAY_PRIMARY, 0},
         {"-S-", "aPS", "P1 ", RULE_GATEWAY_PRIMARY, 0},
         {"P--", "kKK", "", RULE_GATEWAY_AGREES, 0},
-        {"P--", "akK", "D0 A2 ", RULE_GATEWAY_READS_ONLY, 0},
+        {"P--", "akK", "D0 ", RULE_GATEWAY_DETACH, 0},
         {"--S", "aKK", "", RULE_GATEWAY_AGREES, 0},
         {"P--", "aKK", "D0 ", RULE_GATEWAY_DETACH, 9998},
         {"---", "aKK", "", RULE_GATEWAY_AGREES, 9998},

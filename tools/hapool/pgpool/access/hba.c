@@ -181,7 +181,7 @@ pgpool_hba_put_listed(FILE *f, const struct hapool_config *config, const char *r
             put_line(f, is_hostssl ? "host" : words[WORD_TYPE], words, role, "reject");
             continue;
         }
-        if (is_hostssl && config->is_strict) {
+        if (is_hostssl) {
             put_line(f, "hostnossl", words, role, "reject");
         }
         put_line(f, let_in, words, role, method);

@@ -362,7 +362,7 @@ take_over(void)
     /* No server gives out the verifier of a gateway's own role. */
     const bool is_gateway = strncmp(startup_role(), POOLER_GROUP, strlen(POOLER_GROUP)) == 0;
 
-    if (login.is_local || is_gateway || !lookup_is_on()) {
+    if (login.is_local || is_gateway) {
         hear_password();
     }
     login.is_admitted = owns_cache();

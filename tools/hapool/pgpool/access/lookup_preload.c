@@ -29,12 +29,6 @@ begin(void)
     }
 }
 
-bool
-lookup_is_on(void)
-{
-    return passfile != NULL;
-}
-
 /* The certificate of `server` was checked against its address, also behind the relay. */
 static int
 connect_beside(SSL *server)

@@ -179,13 +179,14 @@ tell(const struct hapool_config *config,
                    rc == HA_OK ? "" : session.err.text);
 }
 
-/* Pgpool has the primary attached, and has finished its search for it. */
+/* Pgpool has the primary attached, and has finished its search for it. NULL stands for any. */
 static bool
 has_primary(const struct gateway_facts *view, const char *primary)
 {
     for (uint32_t i = 0; i < view->n_nodes; i++) {
-        if (strcmp(view->nodes[i].host, primary) == 0) {
-            return view->nodes[i].state == GATEWAY_NODE_UP && view->nodes[i].is_primary;
+        if ((primary == NULL || strcmp(view->nodes[i].host, primary) == 0) &&
+            view->nodes[i].state == GATEWAY_NODE_UP && view->nodes[i].is_primary) {
+            return true;
         }
     }
     return false;
@@ -203,21 +204,30 @@ is_settled(const struct gateway_facts *view, const char *primary)
     return has_primary(view, primary) && (n_up == 1 || !view->is_one_server);
 }
 
-/* Closes the usual port while it leads to no primary; for HA_WAIT_MS only, if readers have no port
- * of their own. In any doubt it is open: the fence keeps a wrong server from acknowledging
- * writes. */
+/* An agent that is cut off knows no primary either, so that takes the word of Raft's leader.
+ * Without that word Pgpool's own view decides, which the agents may still steer. */
 static bool
-close_without_primary(const struct hapool_config *config,
-                      const struct hapool_fact *fact,
+lacks_primary(const struct hapool_fact *fact, const struct gateway_facts *view)
+{
+    static bool is_standby_cluster; /* as it was last heard */
+
+    if (fact->primary[0] != 0) {
+        is_standby_cluster = false;
+        return view->has_nodes && !has_primary(view, fact->primary);
+    }
+    is_standby_cluster = fact->has_standby_leader || (is_standby_cluster && fact->led_term == 0);
+    return !is_standby_cluster &&
+           (fact->led_term != 0 || (view->has_nodes && !has_primary(view, NULL)));
+}
+
+/* Closes the usual port while it leads to no primary, so that no writer gets a standby. In any
+ * doubt it is open: the fence keeps a wrong server from acknowledging writes. */
+static bool
+close_without_primary(const struct hapool_fact *fact,
                       const struct gateway_facts *view,
                       struct admission *admission)
 {
-    static int64_t since; /* 0 = it has a primary */
-    const int64_t now = clock_ms();
-    /* An agent that is cut off knows no primary either, so that takes the word of Raft's leader. */
-    const bool is_lacking = fact->primary[0] == 0
-                                ? fact->led_term != 0 && !fact->has_standby_leader
-                                : view->has_nodes && !has_primary(view, fact->primary);
+    const bool is_lacking = lacks_primary(fact, view);
 
     /* That cluster's agents tell Pgpool of their own primary, and its fence is open. */
     if (fact->foreign != 0 && (fact->primary[0] == 0 || is_lacking)) {
@@ -226,15 +236,11 @@ close_without_primary(const struct hapool_config *config,
                         "connections; run \"hactl status\" to see which one");
         return true;
     }
-    since = !is_lacking ? 0 : since != 0 ? since : now;
-    const bool is_closed = is_lacking && !config->is_balancing &&
-                           (config->port_read != 0 || now - since < config->wait_ms);
-
     admission_close(admission,
-                    is_closed ? "the cluster has no primary database server at the moment; try "
-                                "again, or run \"hactl status\" to see why"
-                              : NULL);
-    return is_closed;
+                    is_lacking ? "the cluster has no primary database server at the moment; try "
+                                 "again, or run \"hactl status\" to see why"
+                               : NULL);
+    return is_lacking;
 }
 
 static bool
@@ -270,19 +276,18 @@ hapool_follow(const struct hapool_config *config,
 
     text[0] = 0;
     patience->is_settled = false;
-    if ((fact->primary[0] == 0 && fact->led_term == 0) ||
-        !read_view(config, &admission->page->table, &view)) {
-        (void)close_without_primary(config, fact, &view, admission);
+    if (!read_view(config, &admission->page->table, &view) ||
+        (fact->primary[0] == 0 && fact->led_term == 0)) {
+        (void)close_without_primary(fact, &view, admission);
         patience->since = 0;
         return LOOK_MS;
     }
     view.is_one_server = !config->is_balancing;
-    view.read_port = config->port_read;
     patience->is_settled = is_settled(&view, fact->primary);
     if (hapool_next(patience, config, fact, &view, clock_ms(), &plan)) {
         tell(config, fact, &plan, text, size);
     }
-    if (close_without_primary(config, fact, &view, admission) && fact->primary[0] != 0) {
+    if (close_without_primary(fact, &view, admission) && fact->primary[0] != 0) {
         return clock_ms() - patience->since < GATEWAY_TELL_AGAIN_MS ? LOOK_CLOSED_MS
                                                                     : LOOK_CLOSELY_MS;
     }

@@ -9,7 +9,6 @@
 #include "tools/hapool/pgpool/pgpool.h"
 #include "tools/hapool/pgpool/preload.h"
 #include "tools/hapool/pgpool/standby/relay.h"
-#include "tools/hapool/watch_preload.h"
 
 /* A reserved_connections of PGPOOL_CONF keeps Pgpool's meaning: clients wait without end if it is
  * 0, and otherwise not at all. */
@@ -71,7 +70,7 @@ pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, struct e
     char cancel[HAPOOL_PATH_MAX + 40];
     char relayed[HAPOOL_PATH_MAX + 32] = "--unset=HAPOOL_RELAYED";
     char preload[LIBRARY_VARIABLE_MAX];
-    char lookup[HAPOOL_PATH_MAX + 40] = LOOKUP_VARIABLE "=";
+    char lookup[HAPOOL_PATH_MAX + 40];
     char answer[64];
     char queue[64];
     char passing[32];
@@ -88,7 +87,6 @@ pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, struct e
                                 answer,
                                 queue,
                                 passing,
-                                WATCH_ARGUMENT(config->is_strict),
                                 config->program,
                                 "-n",
                                 "-f",
@@ -112,10 +110,8 @@ pgpool_spawn(const struct hapool_config *config, enum pgpool_kind kind, struct e
     if (is_read_port) {
         (void)snprintf(relayed, sizeof relayed, "HAPOOL_RELAYED=%s/" RELAY_DIR, config->run_dir);
     }
-    if (config->looks_up) {
-        (void)PATH_FORMAT(
-            lookup, LOOKUP_VARIABLE "=%u,%s/pgpass", config->port_database, config->run_dir);
-    }
+    (void)PATH_FORMAT(
+        lookup, LOOKUP_VARIABLE "=%u,%s/pgpass", config->port_database, config->run_dir);
     (void)snprintf(passing, sizeof passing, PASSING_VARIABLE "=%d", (int)passing_of(config, kind));
     (void)snprintf(answer, sizeof answer, ANSWER_VARIABLE "=%lu", answer_seconds(config));
     library_variable(LIBRARY_PGPOOL, config, preload);

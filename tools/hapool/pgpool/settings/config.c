@@ -11,9 +11,7 @@
 
 #include "tools/hapool/env.h"
 
-/* Shorter than for PgBouncer: while Pgpool waits, it cannot attach a primary that comes back. */
-#define WAIT_MS 1000
-#define TABLE_WAIT_MS 10000 /* where waiting delays nothing, and readers have a port of their own */
+#define WAIT_MS 10000 /* shorter than for PgBouncer, because a client that waits occupies a child */
 
 #define AGENTS_DECIDE "the agents decide which servers are used"
 #define SERVERS_JUDGE "hapool manages the logins, so use PGPOOL_HBA or PGPOOL_USERS_FILE instead"
@@ -133,7 +131,7 @@ pgpool_config_read(struct hapool_config *out, struct err *err)
     /* Only the library sees where a transaction ends, and only if the session passes Pgpool by. */
     out->can_hold = pgpool_interpreting_setting(out, PGPOOL_USUAL_PORT) == NULL;
     if (env_get("HA_WAIT_MS") == NULL) {
-        out->wait_ms = pgpool_has_table(out) && out->port_read != 0 ? TABLE_WAIT_MS : WAIT_MS;
+        out->wait_ms = WAIT_MS;
     }
     if (out->port == out->port_pcp) {
         return err_set(
@@ -142,8 +140,6 @@ pgpool_config_read(struct hapool_config *out, struct err *err)
             "PGPOOL_PORT=%u: PGPOOL_PCP_PORT uses the same port. Choose a different port",
             out->port);
     }
-    out->is_strict |= out->looks_up; /* or no hostssl rule of a server would hold any longer */
-    out->looks_up &= out->is_preloading;
     if (out->port_read == out->port || out->port_read == out->port_pcp) {
         return err_set(err,
                        HA_EINVAL,

@@ -68,6 +68,8 @@ static const char FIXED_SETTINGS[] =
     "auto_failback = off\n"
     "# It may take the new primary for the false one: with two servers it always does.\n"
     "detach_false_primary = off\n"
+    "# During its search (5 minutes by default) Pgpool cannot be told of a new primary.\n"
+    "search_primary_node_timeout = 1\n"
     "# A server whose packets are dropped delays a new session by this (10 s by default).\n"
     "connect_timeout = 1000\n"
     "# No look at the lag: it waits without end for a server that is frozen, and holds a lock\n"
@@ -162,28 +164,6 @@ put_settings(FILE *f, const struct settings *settings, bool is_read_port)
     }
 }
 
-/* In a standby cluster each search for the primary takes its whole time, and readers wait. With one
- * server attached it would miss a primary elsewhere, and keep Pgpool from being told of that. */
-static bool is_search_vain;
-
-static unsigned
-search_seconds(const struct hapool_config *c)
-{
-    const unsigned seconds = (c->wait_ms + 999) / 1000;
-
-    return is_search_vain && seconds > 1 ? 1 : seconds;
-}
-
-bool
-hapool_render_note_role(const struct hapool_config *config, const struct hapool_fact *fact)
-{
-    const unsigned before = search_seconds(config);
-
-    is_search_vain =
-        !config->is_balancing || fact->has_standby_leader || (is_search_vain && !fact->is_opened);
-    return search_seconds(config) != before;
-}
-
 static int
 render_conf(const struct hapool_config *c, bool is_read_port, struct err *err)
 {
@@ -206,11 +186,6 @@ render_conf(const struct hapool_config *c, bool is_read_port, struct err *err)
     put_quoted(o.f, c->version >= 407 ? "work_dir" : "logdir", c->run_dir);
     (void)fprintf(o.f, "pid_file_name = '%s/pgpool.pid'\n", c->run_dir);
     (void)fprintf(o.f, "memqcache_oiddir = '%s/oiddir'\n", c->run_dir);
-    (void)fprintf(
-        o.f,
-        "# So long all new sessions wait when the primary is detached (5 minutes by default).\n"
-        "search_primary_node_timeout = %u\n",
-        search_seconds(c));
     (void)fprintf(o.f, "load_balance_mode = %s\n", c->is_balancing ? "on" : "off");
     (void)fprintf(o.f,
                   "# For the search for the primary. The agent pins this role's search_path.\n"
@@ -283,7 +258,7 @@ render_access(const struct hapool_config *c, struct err *err)
         pgpool_hba_put_listed(o.f, c, users->at[i].name);
     }
     (void)fputs("local all all password\n", o.f);
-    if (c->looks_up) {
+    if (c->is_preloading) {
         (void)fprintf(o.f, "hostnossl all \"%s\" all reject\n", c->superuser);
         (void)fputs("# For `password`, pgpool_tls.so speaks SCRAM with the client.\n", o.f);
         pgpool_hba_put_listed(o.f, c, NULL);

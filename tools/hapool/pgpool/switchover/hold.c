@@ -4,22 +4,6 @@
 #include "tools/hapool/pgbouncer/aim.h"
 
 #define SETTLE_MS 3000 /* after a hold, logins wait so long at most for Pgpool to follow */
-#define READERS_MS 3000
-
-/* Where the usual port also leads to standbys, its readers must not wait out a long stop. */
-static bool
-is_in_force(const struct pgpool_hold *hold,
-            const struct hapool_config *config,
-            const struct hapool_fact *fact,
-            int64_t now)
-{
-    const bool has_readers = config->port_read == 0 || config->is_balancing;
-    const int64_t away_ms = now - hold->served_at;
-
-    return config->can_hold && fact->hold_id != 0 && now < fact->hold_until &&
-           !fact->has_standby_leader &&
-           !(has_readers && away_ms >= READERS_MS && away_ms >= config->wait_ms);
-}
 
 static bool
 steer_logins(struct pgpool_hold *hold,
@@ -29,11 +13,8 @@ steer_logins(struct pgpool_hold *hold,
     const int64_t now = clock_ms();
     const bool has_primary = fact->primary[0] != 0;
 
-    if (fact->hold_id != 0 && (has_primary || fact->hold_id != hold->id)) {
-        hold->id = fact->hold_id;
-        hold->served_at = now;
-    }
-    if (is_in_force(hold, config, fact, now)) {
+    if (config->can_hold && fact->hold_id != 0 && now < fact->hold_until &&
+        !fact->has_standby_leader) {
         hold->ended_at = 0;
         admission_hold(&hold->usual, fact->hold_until);
         return true;

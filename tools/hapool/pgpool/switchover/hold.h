@@ -15,9 +15,7 @@
 struct pgpool_hold {
     struct admission usual;
     struct admission read;
-    uint64_t id;       /* of the last hold */
-    int64_t served_at; /* when that hold last had a primary */
-    int64_t ended_at;  /* logins wait on, until Pgpool has the new primary; 0 = they do not */
+    int64_t ended_at; /* logins wait on, until Pgpool has the new primary; 0 = they do not */
 };
 
 /* Holds or releases logins, and asks sessions to end. Fills in `wake` what the agents are to hear.
