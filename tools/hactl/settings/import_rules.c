@@ -182,7 +182,7 @@ warn_of_gateways(const struct import_rules *im, const json_t *taken)
     for (size_t i = 0; i < json_array_size(taken); i++) {
         const char *line = picture_text(json_array_get(taken, i), "value");
 
-        has_address |= strcmp(field, "local") != 0 &&
+        has_address |= strcmp(hba_rule_field(line, 0, field), "local") != 0 &&
                        !names_contain(SAME_AT_GATEWAYS, hba_rule_field(line, 3, field));
     }
     warn(im,
