@@ -77,10 +77,11 @@ struct api_archive_stall {
     uint64_t rate;          /* bytes of WAL a second */
 };
 
-/* Both are NULL without HAWSER_FIREWALL=on. */
+/* Both texts are NULL without HAWSER_FIREWALL=on. */
 struct api_firewall {
     const char *problem; /* why this machine's rules may be missing; NULL = they are loaded */
     const char *refused; /* the recent callers, for people to read */
+    bool is_undecided;   /* HAWSER_FIREWALL_UNDECIDED */
 };
 
 /* What is rendered, at one moment. */
@@ -113,7 +114,7 @@ struct api_view {
     const char *restore_phase;         /* a PHASE_* code; set if restore_failure is */
     struct api_copy backup_copy;       /* of the job that runs on this member */
     const char *backups_open_at;       /* the time of a copy on this member; NULL = none */
-    bool are_backups_exposed;          /* they are on remote storage, and not encrypted */
+    const char *missing_passphrase;    /* see struct config_backup; NULL or "" = none */
     struct api_archive_stall stall;
     struct api_declared declared;
     struct api_hooks hooks;

@@ -67,7 +67,9 @@ struct config_backup {
     char restore_cluster[64];
     char restore_timeline[12]; /* "0" = the one that has the target */
     char restore_as_of[64];
-    bool is_remote_unencrypted; /* the repository is on another party's storage, and readable */
+    bool is_encryption_on; /* HA_BACKUP_ENCRYPTION is set to on */
+    /* The variable that a remote repository lacks, unless HA_BACKUP_ENCRYPTION is off. */
+    char missing_passphrase[40];
 };
 
 /*
@@ -108,6 +110,7 @@ struct config {
     char fence_library[CONFIG_PATH_MAX]; /* of ha_fence.so; "" = none found */
     bool is_fence_off;
     bool has_firewall;
+    char firewall_undecided[CONFIG_PATH_MAX];
     char guardian[CONFIG_PATH_MAX];        /* of haguard; "" = none found */
     char upgrade_program[CONFIG_PATH_MAX]; /* of upgrade-job; "" = none found */
     uid_t uid;                             /* to run PostgreSQL as; never 0 for a database member */

@@ -7,10 +7,12 @@
 #include <string.h>
 
 #include "agent/config/config_internal.h"
+#include "base/backup_passphrase.h"
 #include "base/names.h"
 #include "base/system/sftp.h"
 #include "base/system/timestamp.h"
 #include "base/text.h"
+#include "base/try.h"
 
 #define DAY_S 86400U
 #define S3 "s3://"
@@ -277,13 +279,56 @@ warn_of_ignored_options(struct config *out)
 }
 
 static bool
-is_remote_unencrypted(const char *repository)
+has_option(unsigned repository, const char *option, const char *values)
 {
-    const char *type = config_env_foreign("PGBACKREST_REPO1_TYPE");
-    const bool is_remote =
-        repository[0] != '/' || (type != NULL && names_contain("azure gcs sftp", type));
+    char name[48];
 
-    return is_remote && !config_env_has("PGBACKREST_REPO1_CIPHER_PASS");
+    (void)snprintf(name, sizeof name, "PGBACKREST_REPO%u_%s", repository, option);
+    const char *value = config_env_foreign(name);
+
+    return value != NULL && (values == NULL || names_contain(values, value));
+}
+
+static bool
+is_encrypted(unsigned repository)
+{
+    return has_option(repository, "CIPHER_PASS", NULL) &&
+           !has_option(repository, "CIPHER_TYPE", "none");
+}
+
+/* Only habackup can see whether a cluster already has unencrypted backups, which must continue. So
+ * a missing passphrase is an error only with an explicit `on`. */
+static int
+check_encryption(struct config *out, struct err *err)
+{
+    struct config_backup *b = &out->backup;
+
+    if (b->is_encryption_on && !is_encrypted(1)) {
+        return err_set(err,
+                       HA_EINVAL,
+                       "HA_BACKUP_ENCRYPTION=on, but the backups have no passphrase, or their "
+                       "cipher type is none. " BACKUP_PASSPHRASE_CHOICES,
+                       "PGBACKREST_REPO1_CIPHER_PASS");
+    }
+    if (!b->is_encryption_on && config_env("HA_BACKUP_ENCRYPTION") != NULL) {
+        return HA_OK;
+    }
+    for (unsigned n = 1; n <= BACKUP_REPOSITORIES_MAX; n++) {
+        const bool is_remote =
+            (n == 1 && b->repository[0] != '/') || has_option(n, "TYPE", BACKUP_REMOTE_TYPES);
+
+        if (is_remote && !is_encrypted(n)) {
+            (void)snprintf(b->missing_passphrase,
+                           sizeof b->missing_passphrase,
+                           "PGBACKREST_REPO%u_CIPHER_PASS",
+                           n);
+            config_warn(out,
+                        "The remote backups have no passphrase. " BACKUP_PASSPHRASE_CHOICES,
+                        b->missing_passphrase);
+            break;
+        }
+    }
+    return HA_OK;
 }
 
 int
@@ -305,7 +350,7 @@ config_read_backup(struct config *out, struct err *err)
     }
     if (b->repository[0] != '\0') {
         warn_of_ignored_options(out);
-        b->is_remote_unencrypted = is_remote_unencrypted(b->repository);
+        TRY(check_encryption(out, err));
     }
     return check_places(out, err);
 }

@@ -38,6 +38,7 @@
 #include "agent/shell/room.h"
 #include "agent/shell/settings/document_consumers.h"
 #include "agent/shell/stall.h"
+#include "base/backup_passphrase.h"
 #include "base/command_name.h"
 #include "base/err_rest.h"
 #include "base/level.h"
@@ -544,6 +545,38 @@ check_state(struct config *config, struct err *err)
     return rc == HA_ENOTFOUND ? HA_OK : rc;
 }
 
+/* A damaged state counts as that of a cluster, so that the start reports the damage. */
+static bool
+may_create_cluster(const struct config *c)
+{
+    char version[CONFIG_PATH_MAX + sizeof "/PG_VERSION"];
+    struct durable durable = {0};
+    struct err err = {0};
+
+    (void)PATH_FORMAT(version, "%s/PG_VERSION", c->pgdata);
+    if (c->core.is_joining || c->core.cluster_id != 0 || c->backup.restore_from[0] != 0 ||
+        access(version, F_OK) == 0 ||
+        first_release_check(fs_posix(), c->state_dir, &err) != HA_ENOTFOUND) {
+        return false;
+    }
+    const int rc = durable_load(fs_posix(), c->state_dir, &durable, &err);
+
+    return rc == HA_ENOTFOUND || (rc == HA_OK && durable.id == 0 && durable.cluster_id == 0);
+}
+
+/* A start does not refuse this, because an emptied member must be able to rejoin its cluster. */
+static int
+check_backups_of_new_cluster(const struct config *c, struct err *err)
+{
+    return c->backup.missing_passphrase[0] == 0 || !may_create_cluster(c)
+               ? HA_OK
+               : err_set(err,
+                         HA_EINVAL,
+                         "a new cluster would take no backups, because remote backups are "
+                         "encrypted by default. " BACKUP_PASSPHRASE_CHOICES,
+                         c->backup.missing_passphrase);
+}
+
 static void
 print_warning(void *data, int level, const char *event, const char *text)
 {
@@ -584,7 +617,7 @@ check(uint64_t memory)
     if (rc == HA_OK) {
         rc = agent_explain_damage(check_state(&config, &err), &err);
     }
-    if (rc == HA_OK) {
+    if (rc == HA_OK && (rc = check_backups_of_new_cluster(&config, &err)) == HA_OK) {
         rc = agent_gateways_check(&config, &err);
     }
     if (rc == HA_OK) {
@@ -618,25 +651,6 @@ check(uint64_t memory)
            config.core.declaration.primary);
     config_wipe(&config);
     return 0;
-}
-
-/* A damaged state counts as that of a cluster, so that the start reports the damage. */
-static bool
-may_create_cluster(const struct config *c)
-{
-    char version[CONFIG_PATH_MAX + sizeof "/PG_VERSION"];
-    struct durable durable = {0};
-    struct err err = {0};
-
-    (void)PATH_FORMAT(version, "%s/PG_VERSION", c->pgdata);
-    if (c->core.is_joining || c->core.cluster_id != 0 || c->backup.restore_from[0] != 0 ||
-        access(version, F_OK) == 0 ||
-        first_release_check(fs_posix(), c->state_dir, &err) != HA_ENOTFOUND) {
-        return false;
-    }
-    const int rc = durable_load(fs_posix(), c->state_dir, &durable, &err);
-
-    return rc == HA_ENOTFOUND || (rc == HA_OK && durable.id == 0 && durable.cluster_id == 0);
 }
 
 /* An existing database must start with a weak secret, because a rotation needs it running. */

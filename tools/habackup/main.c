@@ -9,6 +9,7 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 
+#include "base/backup_passphrase.h"
 #include "base/command_name.h"
 #include "base/lsn.h"
 #include "base/system/timestamp.h"
@@ -36,6 +37,36 @@ verify(const struct task *task, struct err *said)
 {
     (void)!driver_push_history(task, said);
     return repository_each(task, backup_verify, said);
+}
+
+static int
+refuse_new_plain(const struct task *task, struct err *said)
+{
+    char name[40];
+
+    if (!repository_is_remote() || repository_is_encrypted()) {
+        return HA_OK;
+    }
+    catalog_free(&catalog);
+    const int rc = driver_list(task, &catalog, said);
+
+    if (rc == HA_OK || (catalog.status != CATALOG_MISSING && catalog.status != CATALOG_REMAINS)) {
+        return rc;
+    }
+    (void)snprintf(name, sizeof name, "PGBACKREST_REPO%u_CIPHER_PASS", repository_number());
+    return err_set(said,
+                   HA_EREFUSED,
+                   "remote backups are encrypted by default. " BACKUP_PASSPHRASE_CHOICES,
+                   name);
+}
+
+/* Without a passphrase, a remote repository only continues the backups that it has of this cluster.
+ * pgBackRest archives no WAL either before the first backup has created the stanza. */
+static int
+back_up_if_known(const struct task *task, struct err *said)
+{
+    TRY(repository_each(task, refuse_new_plain, said));
+    return backup_make(task, said);
 }
 
 static int
@@ -124,6 +155,7 @@ static const struct verb {
     {"fetch", 2, false, fetch, true},
     {"serve", 0, true, driver_serve, true},
     {"backup", 1, true, backup_make, true},
+    {"backup-if-known", 1, true, back_up_if_known, true},
     {"verify", 0, true, verify, true},
     {"drill", 0, true, drill, true},
     {"drill-if-room", 0, true, drill_if_room, true},

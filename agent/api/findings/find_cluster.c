@@ -442,20 +442,6 @@ find_no_backups(const struct finder *f)
     }
 }
 
-void
-find_unencrypted_backups(const struct finder *f)
-{
-    if (f->picture->view->are_backups_exposed) {
-        finding_advise(finding_add(f,
-                                   NULL,
-                                   "The backups are not encrypted, so anyone with access to the "
-                                   "backup storage can read all data"),
-                       named_text("On a Swarm, run `deploy/hawser encrypt-backups`. The earlier "
-                                  "backups stay restorable until they expire."),
-                       NULL);
-    }
-}
-
 /* The primary's agent is in charge of the backups. */
 void
 find_backup_problem(const struct finder *f)

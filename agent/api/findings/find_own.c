@@ -92,6 +92,23 @@ find_missing_firewall(const struct finder *f)
 }
 
 void
+find_undecided_firewall(const struct finder *f)
+{
+    if (f->picture->view->firewall.is_undecided) {
+        finding_advise(
+            finding_add(f,
+                        address_of(f),
+                        "Firewall: Hawser's ports on %s are open to every address, because the "
+                        "upgrade did not know which clients to allow",
+                        name_of(f)),
+            "To close the ports, run `hawser-node firewall allow ADDRESS` on that machine for each "
+            "client, and then `hawser-node firewall on`. If another firewall protects the ports, "
+            "run `hawser-node firewall off` there.",
+            NULL);
+    }
+}
+
+void
 find_site_lag(const struct finder *f)
 {
     const struct core *core = f->picture->core;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/firewall_report.h"
 #include "base/path.h"
@@ -43,8 +44,11 @@ firewall_view(const struct config *config)
     static struct api_firewall report;
     static int64_t due_ms;
 
-    if (config->has_firewall && clock_ms() >= due_ms) {
-        report = read_report(config->run_dir);
+    if (clock_ms() >= due_ms) {
+        const char *mark = config->firewall_undecided;
+
+        report = config->has_firewall ? read_report(config->run_dir) : (struct api_firewall){0};
+        report.is_undecided = mark[0] != '\0' && access(mark, F_OK) == 0;
         due_ms = clock_ms() + READ_EVERY_MS;
     }
     return report;

@@ -158,7 +158,7 @@ view_now(const struct agent *agent)
                              .restore_phase = agent_backup_restore_phase(agent),
                              .backup_copy = agent_backup_copy(agent),
                              .backups_open_at = backup_open_time(agent),
-                             .are_backups_exposed = agent->config.backup.is_remote_unencrypted,
+                             .missing_passphrase = agent->config.backup.missing_passphrase,
                              .stall = agent_backup_stall(agent),
                              .declared = agent_declared_view(agent),
                              .document = agent_document(agent),

@@ -80,8 +80,7 @@ def nothing_expires_while_two_options_say_how_much_is_kept(run):
 
 @only_full
 def a_forgotten_option_does_not_leave_a_single_backup(run):
-    """An installation from before HA_BACKUP_KEEP became a starting setting."""
-    lab = run.backed_up(nodes=1, PGBACKREST_REPO1_RETENTION_FULL="1", HA_BACKUP_KEEP="")
+    lab = run.backed_up(nodes=1, PGBACKREST_REPO1_RETENTION_FULL="1")
     check("keeps at least 2" in lab.nodes[0].log_text(), "no warning names the option")
     run.hactl("backup", "--full")
     check(full_backups(run.repository) == 2, "a backup has expired")

@@ -32,8 +32,19 @@ def waiting(node):
     return glob.glob(f"{node.pgdata}/pg_wal/archive_status/{'?' * 24}.ready")
 
 
+def age(run, *days_of_each):
+    def edit(backups):
+        for label, days in zip(backups, days_of_each):
+            entry = json.loads(backups[label])
+            for key in "backup-timestamp-start", "backup-timestamp-stop":
+                entry[key] -= days * 86400
+            backups[label] = json.dumps(entry, separators=(",", ":"))
+        return backups
+    edit_backup_list(run.repository, edit)
+
+
 @scenario
-def a_new_installation_keeps_a_week_whatever_is_typed(run):
+def a_week_and_two_full_backups_are_kept_by_default(run):
     run.backed_up(nodes=1)
     for _ in range(2):
         run.hactl("backup", "--full")
@@ -42,16 +53,18 @@ def a_new_installation_keeps_a_week_whatever_is_typed(run):
     check_range_begins_with(run, first[0])
     run.wait_status(" to now")
 
-    def age(backups):
-        for label, days in zip(backups, (15, 8, 6)):
-            entry = json.loads(backups[label])
-            for key in "backup-timestamp-start", "backup-timestamp-stop":
-                entry[key] -= days * 86400
-            backups[label] = json.dumps(entry, separators=(",", ":"))
-        return backups
-    edit_backup_list(run.repository, age)
+    age(run, 15, 8, 6)
     run.hactl("backup", "--full")
     check(labels(run)[:-1] == [b["label"] for b in first[1:]], f"kept: {labels(run)}")
+
+    # With rare full backups, a week needs only the newest one.
+    newest = labels(run)[-2:]
+    age(run, 60, 40, 20)
+    run.hactl("backup")
+    check(labels(run)[:-1] == newest, f"not two full backups: {labels(run)}")
+    run.hactl("settings", "set", "HA_BACKUP_KEEP=7d")
+    run.hactl("backup")
+    check(labels(run)[0] == newest[1], f"more than a week is kept: {labels(run)}")
 
 
 @only_full

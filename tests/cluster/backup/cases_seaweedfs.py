@@ -61,7 +61,8 @@ def check_trials(run):
 def a_versioned_bucket_is_tried_encrypted_and_restored_after_a_deletion(run):
     if not run.has_pgbackrest(60):
         raise Skip("this pgBackRest cannot use S3 without TLS")
-    lab = run.backed_up(nodes=1, start=False, HA_BACKUP=PLACE, HA_BACKUP_KEEP="1", **S3)
+    lab = run.backed_up(nodes=1, start=False, HA_BACKUP=PLACE, HA_BACKUP_KEEP="1",
+                        HA_BACKUP_ENCRYPTION="off", **S3)
     n1 = lab.nodes[0]
     settings = {"HA_BACKUP": f"{PLACE}/{FOLDER}", **CIPHER}
 
@@ -76,6 +77,9 @@ def a_versioned_bucket_is_tried_encrypted_and_restored_after_a_deletion(run):
         archive(n1, 1)
         run.hactl("backups", "drill")
         job = run.result()["job"]
+        n1.stop_agent()
+        lab.env["HA_BACKUP_ENCRYPTION"] = ""
+        n1.start()
         advice.follow(lab, "backups_unencrypted", before=encrypt)
         wait_backup_after(run, job)
         run.hactl("backups", "verify")

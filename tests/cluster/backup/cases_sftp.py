@@ -13,7 +13,8 @@ from nas import HOST, KEY, PIN, Server
 def a_repository_over_sftp_is_drilled_outlives_a_failover_and_restores(run):
     nas = Server(run)
     address = f"sftp://nobody@nas.test:2222{nas.files}/hawser"
-    lab = run.backed_up(start=False, HA_BACKUP=address, **{KEY: nas.key, PIN: nas.pins["ecdsa"]})
+    lab = run.backed_up(start=False, HA_BACKUP=address, HA_BACKUP_ENCRYPTION="off",
+                        **{KEY: nas.key, PIN: nas.pins["ecdsa"]})
     nas.start(lab)
     run.habackup("was written", "--repository", address.replace("nas.test", f"{NET}.1"), "try",
                  "-", "-", is_in_lab=True, **{KEY: nas.key, PIN: nas.pins["ecdsa"]}, **CIPHER)
@@ -40,7 +41,7 @@ def a_repository_over_sftp_is_drilled_outlives_a_failover_and_restores(run):
 def an_sftp_server_gets_nothing_without_the_right_pin_and_key(run):
     nas = Server(run)
     lab = run.backed_up(nodes=1, start=False, HA_BACKUP=f"sftp://nobody@{HOST}{nas.files}/hawser",
-                        PGBACKREST_REPO1_SFTP_HOST_KEY_CHECK_TYPE="none",
+                        PGBACKREST_REPO1_SFTP_HOST_KEY_CHECK_TYPE="none", HA_BACKUP_ENCRYPTION="off",
                         **{KEY: nas.key, PIN: nas.pins["ed25519"]})
     nas.start(lab)
     n1 = lab.nodes[0]

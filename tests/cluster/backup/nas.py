@@ -73,7 +73,8 @@ class Distant(Server):
         self.line = {"delay_s": 0, "bytes_per_s": 0, "is_off": False}
         self.set_line()
         self.address = f"sftp://nobody@{HOST}:2223{self.files}/hawser"
-        self.env = {"HA_BACKUP": self.address, KEY: self.key, PIN: self.pins["ecdsa"]}
+        self.env = {"HA_BACKUP": self.address, "HA_BACKUP_ENCRYPTION": "off", KEY: self.key,
+                    PIN: self.pins["ecdsa"]}
 
     def start(self, lab, idle_s=8):
         super().start(lab, f"ClientAliveInterval {idle_s // 2}\nClientAliveCountMax 1")

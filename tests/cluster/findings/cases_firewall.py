@@ -234,3 +234,18 @@ def a_missing_firewall_is_a_finding_and_doctor_lists_refused_callers(run):
     wait_for("the cause", lambda: "Protocol not supported" in doctor()[0], every=1, saw=doctor)
     follow(lab, "firewall_missing",
            before=asks_for("fix the error", lambda: (stop(broken), start())))
+
+
+@scenario
+def an_upgraded_machine_has_a_finding_until_its_owner_chooses(run):
+    """The file is the one that the Debian package leaves, and that hawser-node removes."""
+    lab, _ = cluster(run, nodes=1)
+    node, mark = lab.nodes[0], f"{run.dir}/firewall-undecided"
+    check(not [f for f in node.status()["findings"] if f["code"].startswith("firewall_")],
+          "a machine without a firewall service has a finding")
+    labs.write_private(mark, "")
+    node.stop_agent()
+    node.start(HAWSER_FIREWALL_UNDECIDED=mark)
+    lab.wait_primary()
+    follow(lab, "firewall_undecided",
+           before=asks_for("hawser-node firewall off", lambda: os.unlink(mark)))

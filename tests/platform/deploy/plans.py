@@ -149,7 +149,7 @@ def each_weakening_is_named_and_its_reverse_is_not():
             ("HA_MAX_LAG", "1GB", "0"), ("HA_LAST_MILE", "", "0"), ("HA_BACKUP", "/b", ""),
             ("HA_BACKUP_EVERY", "1h", ""), ("HA_BACKUP_EVERY", "", "0"),
             ("HA_BACKUP_DRILL_EVERY", "", "0"), ("HA_BACKUP_VERIFY_EVERY", "7d", ""),
-            ("HA_BACKUP_KEEP", "10", ""), ("HA_BACKUP_KEEP", "30d", "7d"),
+            ("HA_BACKUP_KEEP", "10", "2"), ("HA_BACKUP_KEEP", "30d", ""),
             ("HA_WEBHOOK_URL", "https://h", ""), ("HA_HOOKS", "/h", ""),
             ("HA_STANDBY_READS", "fresh", ""), ("HA_CLIENT_TLS", "required", "optional"),
             ("HA_LOCAL_AUTH", "", "trust"), ("HA_SOURCE_SSLMODE", "", "require"),

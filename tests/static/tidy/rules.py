@@ -71,7 +71,8 @@ ARROWS = {
                        "agent/postgres/sql/pg_query.h"],
     "tools/habackup": ["base/", "tools/habackup/", "agent/postgres/wal/pg_wal.h",
                        "agent/postgres/wal/pg_wal_end.h", "agent/postgres/sql/pg_pins.h",
-                       "agent/postgres/datadir/pg_control.h"],
+                       "agent/postgres/datadir/pg_control.h", "agent/config/variable.h",
+                       "agent/config/variables.def"],
     "tests": ["base/", "trust/", "store/", "agent/", "raft/", "fence/", "tools/", "tests/"],
 }
 

@@ -16,6 +16,7 @@
 #include "tools/habackup/backup/option.h"
 #include "tools/habackup/backup/progress.h"
 #include "tools/habackup/backup/repository.h"
+#include "tools/habackup/backup/retention.h"
 #include "tools/habackup/catalog/archive.h"
 #include "tools/habackup/process/process.h"
 #include "tools/habackup/sql/live.h"
@@ -219,7 +220,7 @@ make_room(const struct task *task, struct err *err)
 {
     int64_t from_s = strtoll(task->since, NULL, 10);
 
-    if (repository_set_retention(task->keep, err) == HA_OK && read_backups(task, err) == HA_OK &&
+    if (read_backups(task, err) == HA_OK && retention_set(task->keep, &catalog, err) == HA_OK &&
         may_expire_early(task)) {
         (void)expire(task, &from_s, err);
     }
@@ -363,7 +364,7 @@ back_up_into_one(const struct task *task, struct err *said)
     }
     const struct catalog_backup b = *newest;
 
-    if (repository_set_retention(task->keep, said) != HA_OK ||
+    if (retention_set(task->keep, &catalog, said) != HA_OK ||
         (!needs_older_backup() && expire(task, &from_s, said) != HA_OK)) {
         return BACKUP_SUSPECT;
     }

@@ -133,7 +133,7 @@ cause_text(enum cause cause)
                                 "variables, then turn encryption on as "
                                 "docs/guide/backup-encryption.md describes",
         [CAUSE_NO_PASSPHRASE] = "is encrypted, but its passphrase is missing. Set " PASSPHRASE
-                                " and PGBACKREST_REPO1_CIPHER_TYPE, or restore from the saved file",
+                                ", or restore from the saved file",
         [CAUSE_WRONG_PASSPHRASE] = "cannot be decrypted, because the passphrase is wrong. Nothing "
                                    "was written. Set " PASSPHRASE " to the original passphrase",
     };

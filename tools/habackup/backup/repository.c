@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/backup_passphrase.h"
 #include "base/memory.h"
 #include "base/names.h"
 #include "base/system/sftp.h"
@@ -13,8 +14,7 @@
 #include "tools/habackup/backup/option.h"
 
 #define S3 "s3://"
-#define REPOSITORIES_MAX 256 /* pgBackRest's limit */
-#define KEEP_USUAL "2"
+#define CIPHER "aes-256-cbc" /* pgBackRest has no other */
 #define NAME_MAX_BYTES 48
 
 static unsigned given = 1;
@@ -92,6 +92,19 @@ open_sftp(const struct sftp_place *place, struct err *err)
     return HA_OK;
 }
 
+/* Without a cipher type, pgBackRest ignores a passphrase, and writes unencrypted files. */
+static void
+imply_ciphers(void)
+{
+    char name[NAME_MAX_BYTES];
+
+    for (unsigned n = 1; n <= BACKUP_REPOSITORIES_MAX; n++) {
+        if (get(n, "CIPHER_PASS")[0] != '\0' && get(n, "CIPHER_TYPE")[0] == '\0') {
+            option_set(name_of(n, "CIPHER_TYPE", name), CIPHER);
+        }
+    }
+}
+
 int
 repository_open(const char *place, struct err *err)
 {
@@ -100,6 +113,7 @@ repository_open(const char *place, struct err *err)
     const char *path = bucket + strcspn(bucket, "/");
     struct sftp_place sftp;
 
+    imply_ciphers();
     if (sftp_parse(place, &sftp)) {
         return open_sftp(&sftp, err);
     }
@@ -108,7 +122,7 @@ repository_open(const char *place, struct err *err)
             err, HA_EINVAL, "--repository must be /DIRECTORY, " S3 "BUCKET/PATH or " SFTP_FORM);
     }
     /* Two clouds may have the same path, so a type of its own makes the first a different one. */
-    for (unsigned n = 2; n <= REPOSITORIES_MAX && given == 1; n++) {
+    for (unsigned n = 2; n <= BACKUP_REPOSITORIES_MAX && given == 1; n++) {
         const char *type = get(1, "TYPE");
 
         if (is_at(n, place) && (is_s3 || type[0] == '\0' || strcmp(type, get(n, "TYPE")) == 0 ||
@@ -168,7 +182,13 @@ repository_option(const char *option)
 bool
 repository_is_remote(void)
 {
-    return names_contain("azure gcs s3 sftp", get(chosen, "TYPE"));
+    return names_contain(BACKUP_REMOTE_TYPES, get(chosen, "TYPE"));
+}
+
+bool
+repository_is_encrypted(void)
+{
+    return strcmp(get(chosen, "CIPHER_TYPE"), CIPHER) == 0;
 }
 
 void
@@ -192,7 +212,7 @@ repository_each(const struct task *task, repository_job job, struct err *said)
     repository_choose_given();
     int rc = job(task, said);
 
-    for (unsigned n = 2; given == 1 && n <= REPOSITORIES_MAX; n++) {
+    for (unsigned n = 2; given == 1 && n <= BACKUP_REPOSITORIES_MAX; n++) {
         struct err further = {0};
         const struct err before = *said;
 
@@ -213,27 +233,10 @@ repository_each(const struct task *task, repository_job job, struct err *said)
     return rc;
 }
 
-int
-repository_set_retention(const char *keep, struct err *err)
+void
+repository_set_option(const char *option, const char *value)
 {
-    const char *own = get(chosen, "RETENTION_FULL");
-    const bool is_own_days = strcmp(get(chosen, "RETENTION_FULL_TYPE"), "time") == 0;
-    const bool is_days = strchr(keep, 'd') != NULL;
-    const unsigned long n = strtoul(keep[0] == '\0' ? KEEP_USUAL : keep, NULL, 10);
     char name[NAME_MAX_BYTES];
-    /* 0.1.0 ignored the option, so a forgotten one must not expire a backup that was kept then. */
-    const bool is_too_few = chosen == 1 && keep[0] == '\0' && !is_own_days && strcmp(own, "1") == 0;
 
-    if (own[0] == '\0' || is_too_few) {
-        option_set(name_of(chosen, "RETENTION_FULL", name), "%lu", n);
-        option_set(name_of(chosen, "RETENTION_FULL_TYPE", name), is_days ? "time" : "count");
-    } else if (chosen == 1 && keep[0] != '\0' &&
-               (strtoul(own, NULL, 10) != n || is_own_days != is_days)) {
-        return err_set(
-            err,
-            HA_EINVAL,
-            "the backup succeeded, but old backups are not deleted, because HA_BACKUP_KEEP and "
-            "PGBACKREST_REPO1_RETENTION_FULL differ; remove one of the two settings");
-    }
-    return HA_OK;
+    option_set(name_of(chosen, option, name), "%s", value);
 }

@@ -26,18 +26,17 @@ unsigned repository_number(void);
 
 /* An option of the chosen one, such as "TYPE"; "" = not set. */
 const char *repository_option(const char *option);
+void repository_set_option(const char *option, const char *value);
 
 /* False for a directory of this machine. */
 bool repository_is_remote(void);
+
+bool repository_is_encrypted(void);
 
 /* From now on pgBackRest knows only the first one. */
 void repository_forget_further(void);
 
 /* Runs the job in each, even after a failure. Returns the first result that is not HA_OK. */
 int repository_each(const struct task *task, repository_job job, struct err *said) HA_MUST_CHECK;
-
-/* Tells pgBackRest the retention of the chosen one. `keep` is HA_BACKUP_KEEP, or "". It fails if
- * that contradicts pgBackRest's own option, and nothing may expire then. */
-int repository_set_retention(const char *keep, struct err *err) HA_MUST_CHECK;
 
 #endif
