@@ -8,7 +8,7 @@ hawser-node - set up and restart Hawser on a Debian machine
 
 *hawser-node* *init* _DATABASES_ [_WITNESSES_]
 
-*hawser-node* *secrets* | *check* [_SERVICE_] | *restart* | *run* _SERVICE_ | *upgraded* | *exec* _COMMAND_...
+*hawser-node* *secrets* | *check* [_SERVICE_] | *restart* [*--force*] | *run* _SERVICE_ | *upgraded* | *exec* _COMMAND_...
 
 *hawser-node* *firewall* on | off | list | allow _NETWORK_ | remove _NETWORK_
 
@@ -23,15 +23,13 @@ that manages PostgreSQL. Use pgbouncer or pgpool for the gateway that applicatio
 to, and firewall for the service that closes Hawser's ports.
 
 *init* _DATABASES_ [_WITNESSES_]
-	Write the addresses of the cluster's machines and the settings of a new installation to
-	the configuration file _/etc/hawser/hawser.env_. Run this command on each machine. It
-	changes nothing if the file already specifies a primary.
+	Write the addresses of the cluster's machines to the configuration file
+	_/etc/hawser/hawser.env_. Run this command on each machine. It changes nothing if the file
+	already specifies a primary.
 
 	_DATABASES_ is a comma-separated list of the IP addresses of the database machines, with
 	the primary first. _WITNESSES_ is a comma-separated list of machines that vote but have no
 	database.
-
-	In a terminal, the command also turns the firewall on.
 
 *secrets*
 	Generate random passwords and keys for a new cluster. Run this command on one machine
@@ -42,12 +40,15 @@ to, and firewall for the service that closes Hawser's ports.
 	Check whether the service could start with the current configuration, without starting
 	it. The default service is agent.
 
-*restart*
+*restart* [*--force*]
 	Safely restart Hawser's agent and its PostgreSQL server. The command waits until the
 	cluster can run without this machine, restarts the agent, and waits until it is running
 	again. If you run it on several machines at the same time, they restart one at a time.
 	Nothing is restarted if *hawser-node check* fails, or if the protocol version (level) of the
 	cluster is below 9. To upgrade such a cluster, you stop all members first.
+
+	A primary hands over to a standby before it restarts. If that would lose data, such as the
+	rows of unlogged tables, the command fails unless you add *--force*.
 
 	When you upgrade the packages of Hawser or PostgreSQL, the systemd unit
 	_hawser-restart.service_ automatically performs this safe restart in the background.
@@ -58,8 +59,11 @@ to, and firewall for the service that closes Hawser's ports.
 	other IP addresses and networks that can connect. With off, you remove the rules. The
 	command stores your choice in _hawser.env_, and restarts only _hawser-firewall.service_.
 
+	The firewall is on by default. On a machine that you have upgraded from 0.6.0 or earlier
+	without the setting HAWSER_FIREWALL, the ports stay open until you choose on or off.
+
 *wants-firewall*
-	Succeed if the firewall is turned on in _hawser.env_. The systemd unit uses this command.
+	Succeed if the firewall is on. The systemd unit uses this command.
 
 *run* _SERVICE_
 	Run the service in the foreground, in place of the *hawser-node* process. Hawser's systemd
@@ -82,6 +86,9 @@ to, and firewall for the service that closes Hawser's ports.
 _/etc/hawser/hawser.env_
 	The configuration of this machine. Each line has the form NAME=value, without quotes.
 	Run *haagent --help* to list the available variables.
+
+_/etc/hawser/firewall-undecided_
+	Exists while an upgraded machine waits for you to turn the firewall on or off.
 
 _/etc/hawser/secrets/_
 	The cluster's passwords and keys, with one file for each: superadmin_pass,

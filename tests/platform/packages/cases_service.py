@@ -27,8 +27,9 @@ def the_page_leads_to_a_cluster_next_to_debians_own(run):
     check("Ready for a failover" in first.says(debs.blocks("5.")[1]), "not ready")
     for machine in lab.nodes:
         labs.wait_for("the gateway", lambda m=machine: m.shell(
-            "hawser-node exec pg_isready -h 127.0.0.1 -p 6432 -d postgres",
+            "hawser-node exec pg_isready -h 127.0.0.1 -p 6434 -d postgres",
             is_checked=False).returncode == 0)
+        check("6434" in machine.says("nft list table inet hawser_hawser"), "the port is open")
     check("hello" in first.says(debs.blocks("6.")[0]), "no row comes through the gateway")
     check(first.sql("SHOW server_encoding") == "UTF8", "the encoding is not UTF8")
     first.shell(debs.blocks("7.")[0])

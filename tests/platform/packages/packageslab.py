@@ -25,7 +25,7 @@ def follow_page(lab, packages):
     """Steps 2 to 5, and what is refused on the way."""
     first = lab.nodes[0]
     install, make_way = debs.blocks("2.")
-    init, lines = debs.blocks("3.")
+    init, lines, allow = debs.blocks("3.")
     for machine in lab.nodes:
         machine.give(debs.files(packages))
     on_all(lab, install)
@@ -36,8 +36,8 @@ def follow_page(lab, packages):
         machine.shell("cat >>/etc/hawser/hawser.env", input="".join(
             f"{name}={value}\n" for name, value in SETTINGS.items()))
         written = machine.says(f"{init.strip()} 2>/dev/null").splitlines()
-        check(written == [x for x in lines.splitlines() if x.split("=")[0] not in SETTINGS],
-              f"the page has other lines than {written}")
+        check(written == lines.splitlines(), f"the page has other lines than {written}")
+    on_all(lab, allow)  # the page's application server is the lab's client
     first.refuses(init, "already specifies a primary")
     first.refuses("hawser-node check", "ha_secret is missing")
     first.shell(debs.blocks("4.")[0])
