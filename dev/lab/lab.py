@@ -416,6 +416,12 @@ class Node:
             return None
         return done.stdout.strip()
 
+    def alter_system(self, *settings, reload=True, then=()):
+        """Puts each "name = value" into postgresql.auto.conf, as another tool would. The module
+        refuses the statement unless the session has emptied ha_fence.owned."""
+        self.sql("SET ha_fence.owned = ''", *[f"ALTER SYSTEM SET {s}" for s in settings],
+                 *["SELECT pg_reload_conf()"] * reload, *then)
+
     def poll(self, text):
         """The one line that a statement answers, or None. A session with a server stays open until
         the wait_for() that asks has ended; one with a gateway would stay with its first server."""

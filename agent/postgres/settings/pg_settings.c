@@ -19,11 +19,11 @@
 #include "agent/postgres/settings/pg_query_stats.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_text.h"
+#include "base/command_name.h"
 #include "base/fit.h"
 
 #define FAILOVER_SLOTS_SINCE 17 /* major version */
 #define RESERVING_FROM 40       /* max_connections; a smaller server keeps PostgreSQL's three */
-#define OWNED_REFUSED_SINCE 17
 
 bool
 pg_settings_has_failover_slots(const struct postgres *pg)
@@ -115,20 +115,22 @@ pg_settings_suspend_feedback(struct postgres *pg, bool is_suspended)
     pg->settings.is_feedback_suspended = is_suspended;
 }
 
-/* For these the module refuses ALTER SYSTEM. */
+/* With these the module refuses ALTER SYSTEM SET, and says what to do instead. */
 static void
 add_owned_names(const struct postgres *pg, struct pg_text *text)
 {
     const char *name;
 
-    if (pg->facts.version < OWNED_REFUSED_SINCE || pg->config.fence_library[0] == '\0') {
+    if (pg->config.fence_library[0] == '\0') {
         return;
     }
     pg_text_add(text, "ha_fence.owned = 'ha_fence.* recovery_target*");
     for (size_t i = 0; (name = pg_user_conf_owned_at(i)) != NULL; i++) {
         pg_text_add(text, " %s", name);
     }
-    pg_text_add(text, "'\n");
+    pg_text_add(text, "'\nha_fence.command_name = ");
+    pg_text_add_conf(text, command_name());
+    pg_text_add(text, "\n");
 }
 
 /* The module keeps this role from all SQL that copying a server does not need. */

@@ -6,7 +6,6 @@ import shutil
 
 from backuplab import archive, directory
 from harness import check, only_full, scenario
-from lab import PG_MAJOR
 
 
 def files_in(*places):
@@ -41,9 +40,8 @@ def a_drill_leaves_a_younger_tablespace_and_the_paths_of_settings_alone(run):
     pid_file = pathlib.Path(outside, "pid")
     pid_file.write_text("of the live server", encoding="ascii")
     shutil.chown(pid_file, "postgres")
-    if PG_MAJOR < 17:  # later servers refuse them, because the agent owns them
-        n1.sql(f"ALTER SYSTEM SET external_pid_file = '{pid_file}'",
-               f"ALTER SYSTEM SET recovery_end_command = 'touch {outside}/ended'")
+    n1.alter_system(f"external_pid_file = '{pid_file}'",
+                    f"recovery_end_command = 'touch {outside}/ended'", reload=False)
     run.hactl("backup")
     place = add_tablespace(run, n1, "ssd")
     n1.sql("INSERT INTO ssd SELECT generate_series(11, 100)", "CHECKPOINT")

@@ -131,7 +131,8 @@ def an_open_copy_runs_nothing_and_waits_for_no_lock(run):
     n1.sql(f"CREATE TABLESPACE far LOCATION '{place}'", "CREATE DATABASE shop",
            "CREATE TABLE marks TABLESPACE far AS SELECT 1 AS n",
            "CREATE SUBSCRIPTION s CONNECTION 'host=/nowhere' PUBLICATION p WITH (connect = off)",
-           "ALTER SUBSCRIPTION s ENABLE", "ALTER SYSTEM SET autovacuum = on")
+           "ALTER SUBSCRIPTION s ENABLE")
+    n1.alter_system("autovacuum = on", reload=False)
     n1.sql("CREATE TABLE t AS SELECT 'in the shop' AS t", database="shop")
     run.hactl("backup")
     n1.sql("INSERT INTO marks VALUES (2)", "BEGIN", "DROP TABLE marks", "PREPARE TRANSACTION 'p'")

@@ -158,7 +158,7 @@ def the_guarantee_the_archiver_and_the_end_of_an_agent_are_events(run):
         run.wait_recorded(kind, subject=primary.name)
     check(run.recorded("archiver_failing")[0]["rule"] == 640, "it lacks its rule")
 
-    primary.sql("ALTER SYSTEM SET synchronous_commit = off", "SELECT pg_reload_conf()")
+    primary.alter_system("synchronous_commit = off")
     run.wait_recorded("guarantee_lost", rule=336)
     primary.sql("ALTER SYSTEM RESET synchronous_commit", "SELECT pg_reload_conf()")
     run.wait_recorded("guarantee_back")

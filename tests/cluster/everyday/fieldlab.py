@@ -43,7 +43,7 @@ PINS = ("statement_timeout = 0", "lock_timeout = 0",
         "idle_in_transaction_session_timeout = 0", "default_transaction_read_only = off",
         "default_transaction_isolation = 'read committed'", "search_path = public",
         "synchronous_commit = on",
-        "ha_fence.owned = ''")  # ALTER SYSTEM gets through, as before PostgreSQL 17
+        "ha_fence.owned = ''")  # ALTER SYSTEM SET gets through, and stands for an edit of the file
 
 
 class Run(clusters.Run):

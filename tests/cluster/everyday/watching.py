@@ -67,7 +67,7 @@ def roles_locked_for_long(case):
 
 
 def owned_setting_refused(case):
-    """ALTER SYSTEM for a setting of the agent: an error from PostgreSQL 17 on."""
+    """ALTER SYSTEM for a setting of the agent: an error that suggests no command."""
     def is_refused(text):
         try:
             case.primary.sql(f"ALTER SYSTEM {text}", user="postgres")
@@ -75,10 +75,9 @@ def owned_setting_refused(case):
             check("is managed by" in str(e), str(e))
             return True
         return False
-    refuses = int(case.ask(case.primary, "SHOW server_version_num")) >= 170000
     for text in 'SET "Hot_Standby" = on', "SET recovery_target_timeline = latest":
-        check(is_refused(text) == refuses, text)
-    for text in "SET hot_standby_feedback = off", "RESET hot_standby", "RESET hot_standby_feedback":
+        check(is_refused(text), text)
+    for text in "SET hot_standby TO DEFAULT", "RESET hot_standby":
         check(not is_refused(text), text)
     yield
 

@@ -182,7 +182,7 @@ def every_database_is_read_even_if_the_time_does_not_suffice_for_all(run):
     send(node, b"CREATE TABLE t WITH (autovacuum_enabled = off) AS "
          b"SELECT generate_series(1, 5000); DELETE FROM t", names[-1])
     labs.wait_for("the statistics", lambda: activity(lab)[0]["tables"], every=1)
-    node.sql("ALTER SYSTEM SET post_auth_delay = 1", "SELECT pg_reload_conf()")
+    node.alter_system("post_auth_delay = 1")
     labs.wait_for("slow logins", lambda: node.sql("SHOW post_auth_delay") == "1s")
 
     first = activity(lab)[0]

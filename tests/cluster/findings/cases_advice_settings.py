@@ -37,7 +37,7 @@ def advice_on_settings_and_roles_ends_their_findings(run):
     follow(lab, "logins_fail", seconds=120, before=lambda finding: n1.sql(
         *quoted(finding, "ALTER DATABASE postgres ALLOW_CONNECTIONS true"), database="template1"))
 
-    n1.sql("ALTER SYSTEM SET max_connections = 150", "SELECT pg_reload_conf()")
+    n1.alter_system("max_connections = 150")
     follow(lab, "restart_pending", seconds=120)
     follow(lab, "alter_system", before=pasting_the_end(lab))
 

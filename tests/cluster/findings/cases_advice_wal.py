@@ -41,7 +41,7 @@ def advice_on_a_failing_archive_and_its_hole_ends_their_findings(run):
     lab.hactl("hba", "add", f"hostssl replication {lab.user} all scram-sha-256", check=True)
 
     def archive_by(command):
-        n1.sql(f"ALTER SYSTEM SET archive_command = '{command}'", "SELECT pg_reload_conf()")
+        n1.alter_system(f"archive_command = '{command}'")
         write_wal(n1, 4)
     archive_by("false")
     follow(lab, "archiver_fails", seconds=120,

@@ -233,7 +233,7 @@ def an_owner_drops_a_database_by_force_while_the_agent_visits_it(_run, lab):
     primary.sql("ALTER ROLE app CREATEDB")
     with contextlib.closing(log_in(lab.direct, "app")) as owner:
         owner.sock.settimeout(60 * labs.stretch())
-        primary.sql("ALTER SYSTEM SET post_auth_delay = 1", "SELECT pg_reload_conf()")
+        primary.alter_system("post_auth_delay = 1")
         owner.value("CREATE DATABASE brief TEMPLATE template0")
         wait_for("the agent's visit", lambda: owner.value(
             "SELECT pid FROM pg_locks, pg_database d WHERE objid = d.oid AND datname = 'brief'"),

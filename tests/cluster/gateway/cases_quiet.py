@@ -133,7 +133,7 @@ def restarts_for_a_setting_cost_no_error(run, lab):
     loads = begin_loads(lab.bouncers, 100 if run.is_full else 6)
     for i in range(10 if run.is_full else 1):
         primary = settle(lab)
-        primary.sql(f"ALTER SYSTEM SET shared_buffers = '{40 + i}MB'")
+        primary.alter_system(f"shared_buffers = '{40 + i}MB'", reload=False)
         lab.hactl("restart", primary.ip, check=True)
         check(primary.sql("SHOW shared_buffers") == f"{40 + i}MB", "the setting is not in force")
         go_on(loads)

@@ -33,7 +33,7 @@ def no_gateway_gives_a_stale_read_or_keeps_a_standby_that_refuses(_run, lab):
     pgpool = lab.gateways[0]
     doors = ((pgpool, None), (lab.bouncers[0], READ_PORT), (lab.haproxies[0], HAPROXY_READ_PORT))
     for n in lab.nodes[1:]:
-        n.sql("ALTER SYSTEM SET recovery_min_apply_delay = 50", "SELECT pg_reload_conf()")
+        n.alter_system("recovery_min_apply_delay = 50")
     stale.set_mode(lab, "any")
     for door, port in doors:
         labs.wait_for(f"a stale read through {door.name}",

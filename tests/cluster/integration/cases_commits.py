@@ -123,7 +123,7 @@ def a_successor_whose_damage_shows_only_in_its_promotion_acknowledges_nothing(ru
     make_table(lab)
     n1.sql("CREATE TABLE held (i int)")
     labs.wait_for("the table", lambda: n2.sql("SELECT count(*) FROM held", check=False) == "0")
-    n2.sql("ALTER SYSTEM SET max_standby_streaming_delay = -1", "SELECT pg_reload_conf()")
+    n2.alter_system("max_standby_streaming_delay = -1")
     psql = labs.PSQL, "-XAth", n2.ip, "-U", "postgres"
     reader = lab.client_popen(*psql, "-c", "BEGIN; TABLE held; SELECT pg_sleep(600)")
     labs.wait_for("the reader", lambda: n2.sql(

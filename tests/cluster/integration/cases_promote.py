@@ -30,7 +30,7 @@ def max_connections_goes_down_and_up(run):
                   lambda: status_says(lab, "running with max_connections 120, configured 60"))
     old = wait_settled(lab)
     others = [n for n in lab.nodes if n is not old]
-    old.sql("ALTER SYSTEM SET max_connections = 200")
+    old.alter_system("max_connections = 200", reload=False)
     done = lab.hactl("restart", old.ip)
     check(done.returncode == 0, f"hactl restart: {done.stdout}{done.stderr}")
     labs.wait_for("both standbys to run with what the primary has",

@@ -74,7 +74,7 @@ def cluster(run, env, **more):
 
 def delay_replay(node, ms):
     """Every read that does not wait is stale then."""
-    node.sql(f"ALTER SYSTEM SET recovery_min_apply_delay = {ms}", "SELECT pg_reload_conf()")
+    node.alter_system(f"recovery_min_apply_delay = {ms}")
 
 
 def write(node):

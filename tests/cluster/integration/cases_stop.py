@@ -107,7 +107,7 @@ def no_stray_signal_ends_a_primary(run):
     n1 = lab.nodes[0]
     w = run.writers(lab)
     started = n1.sql("SELECT pg_postmaster_start_time()")
-    n1.sql("ALTER SYSTEM SET work_mem = '7MB'")
+    n1.alter_system("work_mem = '7MB'", reload=False)
     check(n1.sql("SHOW work_mem") != "7MB", "the setting was read before anybody said so")
     n1.agent.kill(signal.SIGHUP)
     labs.wait_for("SIGHUP to make PostgreSQL read its settings",

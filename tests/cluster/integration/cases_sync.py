@@ -181,7 +181,7 @@ def a_commit_that_waited_is_not_shown_before_a_standby_has_it(run):
 def alter_system(lab, node, text):
     """Changed and loaded in one session: what a look finds in between is put back unloaded."""
     done = lab.client(labs.PSQL, "-X", "-q", "-h", node.ip, "-U", "postgres", "-c",
-                      "SET ha_fence.owned = ''", "-c",  # or PostgreSQL 17 refuses it
+                      "SET ha_fence.owned = ''", "-c",  # or the module refuses it
                       f"ALTER SYSTEM {text}", "-c", "SELECT pg_reload_conf()", check=False,
                       env={**os.environ, "PGPASSFILE": f"{lab.dir}/secrets/pgpass"})
     check(done.returncode == 0, f"ALTER SYSTEM {text}: {done.stderr}")

@@ -40,10 +40,10 @@ def the_check_names_each_obstacle_and_stops_nothing(run):
     says(upgrade(lab, OLD, status=4), "already runs this major version")
     says(upgrade(lab, "--undo", status=4), "no upgrade is in progress")
     for make, undo, text in (
-            ("CREATE TABLE bad (p regproc)", "DROP TABLE bad", "public.bad.p"),
-            ("ALTER SYSTEM SET vacuum_defer_cleanup_age = 1", "ALTER SYSTEM RESET ALL",
-             "vacuum_defer_cleanup_age")):
-        n1.sql(make)
+            (lambda: n1.sql("CREATE TABLE bad (p regproc)"), "DROP TABLE bad", "public.bad.p"),
+            (lambda: n1.alter_system("vacuum_defer_cleanup_age = 1", reload=False),
+             "ALTER SYSTEM RESET ALL", "vacuum_defer_cleanup_age")):
+        make()
         says(upgrade(lab, NEW, status=1), "was not performed", text)
         n1.sql(undo)
     says(upgrade(lab, NEW, "--check"), "has passed all checks; nothing was changed")

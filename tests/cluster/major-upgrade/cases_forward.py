@@ -29,7 +29,8 @@ def three_members_are_upgraded_under_a_writer(run):
     told."""
     lab = up.cluster(run, failover="auto")
     n1, n2, _ = lab.nodes
-    n1.sql("ALTER SYSTEM SET work_mem = '7MB'", "CREATE TABLE documents (body text)",
+    n1.alter_system("work_mem = '7MB'", reload=False)
+    n1.sql("CREATE TABLE documents (body text)",
            "ALTER TABLE documents ALTER body SET STORAGE EXTERNAL",
            "INSERT INTO documents SELECT repeat('x', 100000) FROM generate_series(1, 20)")
     sums, sysid = up.checksums(n1), n1.status()["sysid"]

@@ -18,7 +18,7 @@ TRACED = ("fsync,fdatasync,syncfs,sync,sync_file_range,getdents64,openat,connect
 FORBIDDEN = (r"^(f?sync|fdatasync|clock_nanosleep)|/etc/(passwd|group|hosts|resolv)|htons\(53\)"
              r"|^wait4(?!.*WNOHANG)|^getdents64\(\d+<[^>]*/(base|global|pg_wal)(/\d+)?>")
 SYS_NICE_AND_IPC_LOCK = 1 << 23 | 1 << 14
-OWNED = "ALTER SYSTEM SET primary_slot_name = 'foreign'"
+OWNED = "primary_slot_name = 'foreign'"
 FLOOD = """import socket, struct, sys
 while True:
     with socket.socket() as s:
@@ -88,7 +88,7 @@ def a_stall_names_its_cause(run):
     check_urgency(node, True)
     with traced(node, "-e", "trace=renameat,renameat2",
                 "-e", "inject=renameat,renameat2:delay_enter=1s:when=1"):
-        node.sql(OWNED)
+        node.alter_system(OWNED, reload=False)
         wait_stall(node, "blocked", r"blocked or stopped, during writing /\S+ ")
     last_s = node.metric("hawser_loop_stall_last_seconds")  # a shorter one is not logged
     node.kill_agent(signal.SIGSTOP)
@@ -163,7 +163,7 @@ def the_loop_waits_for_no_disk_and_no_name(run):
     with traced(node, "-e", f"trace={TRACED}") as path:
         old.power_off()
         lab.wait_primary(node)
-        node.sql(OWNED)
+        node.alter_system(OWNED, reload=False)
         node.wait_logged("ev=setting_removed")
         with open(f"{node.pgdata}/postgresql.conf", "a", encoding="utf-8") as f:
             f.write("work_mem = 5MB\n")

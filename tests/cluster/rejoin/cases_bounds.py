@@ -129,8 +129,8 @@ def an_invalidated_slot_holds_nothing_and_is_not_blamed(run):
         raise Skip("PostgreSQL invalidates idle slots from 18 on")
     lab = on_a_disk_that_has_filled(run, "|wal_level=logical")
     n1, _, n3 = lab.nodes
-    n1.sql("SELECT pg_create_logical_replication_slot('dead', 'pgoutput')",
-           "ALTER SYSTEM SET idle_replication_slot_timeout = '2s'", "SELECT pg_reload_conf()")
+    n1.sql("SELECT pg_create_logical_replication_slot('dead', 'pgoutput')")
+    n1.alter_system("idle_replication_slot_timeout = '2s'")
     wait_for("the slot to time out", lambda: n1.sql(
         "CHECKPOINT", "SELECT wal_status = 'lost' AND restart_lsn IS NOT NULL"
         " FROM pg_replication_slots WHERE slot_name = 'dead'") == "t", every=0.5)

@@ -32,7 +32,7 @@ def only_members_have_the_short_time_of_a_wal_sender(run):
     wait_times("3min", "3min")
     lab.hactl("settings", "unset", "wal_sender_timeout", "--on", n1.name, check=True)
     wait_times("10s", "5min")
-    n1.sql("ALTER SYSTEM SET wal_sender_timeout = '2min'", "SELECT pg_reload_conf()")
+    n1.alter_system("wal_sender_timeout = '2min'")
     wait_times("2min", "2min")
 
 

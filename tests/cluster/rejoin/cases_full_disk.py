@@ -58,8 +58,7 @@ def a_slot_stays_beside_a_failing_archive_and_under_a_limit_of_its_user(run):
     write_wal(n1, 18)
     leave_free(disk, 100)
     check_stays(n1, "mine")
-    n1.sql("ALTER SYSTEM SET max_slot_wal_keep_size = -1",
-           "ALTER SYSTEM SET archive_command = 'true'", "SELECT pg_reload_conf()")
+    n1.alter_system("max_slot_wal_keep_size = -1", "archive_command = 'true'")
     wait_for("the archive", lambda: n1.sql(
         "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name ~ 'ready'") == "0", 90)
     check_stays(n1, "mine")
@@ -80,8 +79,7 @@ def a_limit_that_is_set_in_the_last_moment_keeps_the_slot(run):
     wait_for("the agent to ask for the slots behind a position", lambda: n1.sql(
         "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
         " AND query ~ 'WHERE restart_lsn'"), every=0.05)
-    n1.sql("ALTER SYSTEM SET max_slot_wal_keep_size = -1", "SELECT pg_reload_conf()",
-           "ROLLBACK PREPARED 'held'")
+    n1.alter_system("max_slot_wal_keep_size = -1", then=["ROLLBACK PREPARED 'held'"])
     check_stays(n1, "mine")
 
 

@@ -59,7 +59,7 @@ def a_slot_for_failover_is_at_risk_until_the_standby_can_use_its_copy(run):
             return lab.hactl("plan", node.name).stdout
         wait_for(f"the plan to risk {text}", lambda: f"At risk: {text}" in plan(), 60, every=0.3,
                  saw=plan)
-    n3.sql("ALTER SYSTEM SET hot_standby_feedback = off", "SELECT pg_reload_conf()")
+    n3.alter_system("hot_standby_feedback = off")
     n1.sql("SELECT pg_create_logical_replication_slot('plain', 'pgoutput')",
            "SELECT pg_create_logical_replication_slot('feed', 'pgoutput', failover => true)")
 
@@ -340,12 +340,12 @@ def a_restart_of_the_declared_primary_loses_no_slot_for_failover(run):
         raise Skip("PostgreSQL copies logical slots to standbys from 17 on")
     lab = cluster(run, failover="declared", env=REQUESTED)
     n1, n2, n3 = lab.nodes
-    n2.sql("ALTER SYSTEM SET sync_replication_slots = off", "SELECT pg_reload_conf()")
+    n2.alter_system("sync_replication_slots = off")
     n1.sql("SELECT pg_create_logical_replication_slot('feed', 'pgoutput', failover => true)")
     advance_until(n1, "the copy", lambda: copied(n3) and
                   "feed" in lab.hactl("plan", n2.name).stdout and
                   "feed" not in lab.hactl("plan", n3.name).stdout)
-    n1.sql("ALTER SYSTEM SET hot_standby_feedback = off")
+    n1.alter_system("hot_standby_feedback = off", reload=False)
     n1.stop_agent()
     check(lab.wait_successor(n1) is n3, "the successor is the standby without the slot")
     n3.sql("SELECT txid_current()")

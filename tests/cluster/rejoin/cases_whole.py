@@ -252,14 +252,14 @@ def of_two_members_the_absent_one_keeps_what_the_primary_has_lost(run):
     lose_what_only_the_last_member_has(lab, n1)
     lab.wait_primary(n1)
     # Only now, because a checkpoint could have taken the WAL from the standby's first copy.
-    n1.sql("ALTER SYSTEM SET max_slot_wal_keep_size = 0", "SELECT pg_reload_conf()")
+    n1.alter_system("max_slot_wal_keep_size = 0")
     order(n1, 900)
     n1.sql(*["SELECT pg_switch_wal()", "CHECKPOINT"] * 3)  # no WAL is left to compare
     n1.power_off()
     n1.start()
     lab.wait_primary(n1)
     # Otherwise the checkpoint after each new segment takes the WAL from the copy that follows.
-    n1.sql("ALTER SYSTEM SET max_slot_wal_keep_size = -1", "SELECT pg_reload_conf()")
+    n1.alter_system("max_slot_wal_keep_size = -1")
     lab.nodes[1].start()
     check_kept(lab, lab.nodes[1], 5)
     wait_all_have(lab, 1000, n1)

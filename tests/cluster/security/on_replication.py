@@ -85,7 +85,7 @@ def clients(run, lab):
         done = psql(where, labs.PASSWORD, f"{to} sslmode=disable")
         run.repelled(f"{who} connects in clear where TLS is required",
                      "no encryption" in done.stderr, done.stderr.partition("FATAL:")[2])
-    n1.sql("ALTER SYSTEM SET ssl = off", "SELECT pg_reload_conf()", check=False)
+    n1.alter_system("ssl = off")
     source = n1.sql("SELECT setting, source FROM pg_settings WHERE name = 'ssl'")
     run.repelled("ALTER SYSTEM turns TLS off", source == "on|command line", source)
     for name in n1.ip, "n1", "db.example.org":

@@ -38,8 +38,7 @@ def a_script_can_change_the_roles_and_databases_that_the_agent_corrects(run):
     primary = run.shared().primary()
     run.hactl("roles", "set", "clerk", "connection_limit=7")
     run.hactl("databases", "set", "office", "connection_limit=7")
-    primary.sql("ALTER SYSTEM SET commit_delay = 100000", "ALTER SYSTEM SET commit_siblings = 0",
-                "SELECT pg_reload_conf()")
+    primary.alter_system("commit_delay = 100000", "commit_siblings = 0")
 
     def play(change, other, is_changed):
         try:

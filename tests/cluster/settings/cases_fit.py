@@ -26,7 +26,7 @@ def too_few_connections_for_the_gateways_are_found_from_each_source(run):
     imported(run, f"max_connections = {enough - 1}\n")
     has_all(follow(lab, "connections_short")["text"], f"will have max_connections={enough - 1}")
 
-    node.sql("ALTER SYSTEM SET max_connections = 44")
+    node.alter_system("max_connections = 44", reload=False)
     run.hactl("settings", "set", "superuser_reserved_connections=20")
     run.hactl("restart", node.name)
     wait_for("the reserve to count", lambda: any(
@@ -40,9 +40,6 @@ def sizes_and_delays_that_do_not_fit_are_found_from_each_source(run):
     lab = run.cluster(nodes=2, env={"POSTGRESQL_CONF": "max_wal_size=900TB"})
     primary, standby = lab.nodes
 
-    def alter(text):
-        primary.sql(f"ALTER SYSTEM {text}", "SELECT pg_reload_conf()")
-
     def cure(*words):
         return follow(lab, "settings_misfit", after=lambda _: run.hactl(*words))["text"]
     has_all(cure("settings", "set", "max_wal_size=64MB"), "max_wal_size=900TB", "MB of disk")
@@ -51,9 +48,9 @@ def sizes_and_delays_that_do_not_fit_are_found_from_each_source(run):
     run.hactl("restart", primary.name)
     lab.wait_healthy()
     for size, resource in ("1GB", "512 MB of memory"), ("200MB", "/dev/shm, which has 256 MB"):
-        alter(f"SET maintenance_work_mem = '{size}'")
+        primary.alter_system(f"maintenance_work_mem = '{size}'")
         has_all(wait_finding(lab, "settings_misfit")["text"], primary.name, size, resource)
-        alter("SET maintenance_work_mem = '128MB'")
+        primary.alter_system("maintenance_work_mem = '128MB'")
         wait_over(lab, "settings_misfit")
 
     run.hactl("settings", "set", "max_standby_streaming_delay=30s")

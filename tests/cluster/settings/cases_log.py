@@ -92,7 +92,7 @@ def a_slow_reader_loses_no_line_and_one_that_stalls_stops_nothing(run):
 
     def reload_and_flood():
         """The fence's worker logs too, when it reloads."""
-        node.sql("ALTER SYSTEM SET log_min_messages = debug2", "SELECT pg_reload_conf()")
+        node.alter_system("log_min_messages = debug2")
         flood(node, "slow", 20_000)
     reader.pause_s = 0.02
     gaps = longest_gaps(node, reload_and_flood)
@@ -100,7 +100,7 @@ def a_slow_reader_loses_no_line_and_one_that_stalls_stops_nothing(run):
     check(node.metric("hawser_log_lost_total") == 0, "lines were counted as lost")
 
     def reload_while_the_pipe_is_full():
-        node.sql("ALTER SYSTEM SET work_mem = '5MB'")
+        node.alter_system("work_mem = '5MB'", reload=False)
         timer = threading.Timer(0.7, node.kill_postmaster, [labs.signal.SIGHUP])
         timer.start()
         flood(node, "stalled", 20_000)

@@ -89,7 +89,7 @@ def parallel_maintenance_fits_dev_shm_or_is_warned_of(run):
         said = run.hactl("settings", "set", f"maintenance_work_mem={value}")
         check(("/dev/shm, which has 1024 MB" in said) == is_warned, f"{value}: {said}")
     run.hactl("settings", "unset", "maintenance_work_mem")
-    node.sql("ALTER SYSTEM SET maintenance_work_mem = '700MB'")
+    node.alter_system("maintenance_work_mem = '700MB'", reload=False)
     run.hactl("restart", node.name)
     node.wait_logged("with maintenance_work_mem=700MB a parallel")
 

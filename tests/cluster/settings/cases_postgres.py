@@ -341,7 +341,7 @@ def alter_system_is_shown_and_adopted(run):
     one, other = standbys(lab)
 
     def alter(node, setting):
-        node.sql(f"ALTER SYSTEM SET {setting}", "SELECT pg_reload_conf()")
+        node.alter_system(setting)
         wait_for("it to be shown", lambda: row(node, setting.split("=")[0]).get(
             "source") == "set on this node only")
     check("nothing to adopt" in run.hactl("settings", "adopt"), "something is adopted")
@@ -372,7 +372,7 @@ def alter_system_is_shown_and_adopted(run):
 def alter_system_on_the_primary_asks_for_adoption_and_for_no_vain_restart(run):
     lab = run.cluster(nodes=2)
     primary, standby = lab.wait_primary(), standbys(lab)[0]
-    primary.sql("ALTER SYSTEM SET max_connections = 150", "SELECT pg_reload_conf()")
+    primary.alter_system("max_connections = 150")
     wait_for("the restart to be pending", lambda: wait_read(lab)[primary.name])
     lab.hactl("restart", "--pending", seconds=300)
     wait_shown([primary, standby], "max_connections", "150")

@@ -161,7 +161,7 @@ def a_cascaded_standby_holds_nothing_on_the_primary_falls_back_and_returns(run):
     lab = run.shared()
     primary, a, b = roles(lab)
     slot = f"FROM pg_replication_slots WHERE slot_name = '{slot_of(b)}'"
-    b.sql("ALTER SYSTEM SET hot_standby_feedback = on", "SELECT pg_reload_conf()")
+    b.alter_system("hot_standby_feedback = on")
     wait_sql(primary, f"SELECT xmin IS NOT NULL {slot}", "t")
     run.hactl("tags", "set", b.name, f"upstream={a.name}")
     wait_sql(b, SENDER, a.ip)
