@@ -616,16 +616,17 @@ example in a script, *hactl* does not ask.
 	correct it.
 
 	The `hactl settings import FILE` command copies the compatible settings from a
-	\`postgresql.conf`, a `patroni.yml`, or the output of `patronictl show-config`. Access
-	rules in the file replace the rules that are stored in the cluster. The command lists what
-	it imports, what it skips and why, and which values would slow this cluster down.
+	\`postgresql.conf`, a file of `ALTER SYSTEM SET` statements, a `patroni.yml`, or the output
+	of `patronictl show-config`. Access rules in the file replace the rules that are stored in
+	the cluster. The command lists what it imports, what it skips and why, and which values
+	would slow this cluster down.
 
 	The `hactl settings history` command lists every version of the cluster's settings, with
 	who changed what and when. To return to an earlier version, run `hactl settings revert
 	VERSION`, which saves those settings as a new version.
 
-	PostgreSQL's `ALTER SYSTEM` changes a setting on only one server. The `hactl settings
-	adopt [NAME...]` command moves such settings into the cluster's shared configuration, and
+	A setting in `postgresql.auto.conf` applies to only one server. The `hactl settings adopt
+	\[NAME...]` command moves such settings into the cluster's shared configuration, and
 	removes them from the individual servers. With `*--on* NODE`, it takes only that machine's
 	values, and stores them for that machine only.
 

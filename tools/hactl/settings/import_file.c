@@ -11,6 +11,7 @@
 #include "tools/hactl/common/caller_file.h"
 #include "tools/hactl/common/editor.h"
 #include "tools/hactl/output/yaml_text.h"
+#include "tools/hactl/settings/import_statements.h"
 
 #define OF_A_NAME "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_."
 #define FAULTS_MAX 20
@@ -101,6 +102,20 @@ read_conf(const char *path, char *text, json_t *left_out, FILE *err_out)
 }
 
 static json_t *
+read_statements(const char *path, const char *text, json_t *left_out, FILE *err_out)
+{
+    json_t *parameters = json_object();
+    struct err err = {0};
+
+    if (import_statements_read(text, parameters, left_out, &err) != HA_OK) {
+        named_fprintf(err_out, "hactl: %s: %s\n", path, err.text);
+        json_decref(parameters);
+        return NULL;
+    }
+    return json_pack("{s:{s:o}}", "postgresql", "parameters", parameters);
+}
+
+static json_t *
 read_yaml(const char *path, const char *text, FILE *err_out)
 {
     struct err err = {0};
@@ -129,7 +144,7 @@ import_file_load_yaml(const char *path, FILE *err_out)
 }
 
 json_t *
-import_file_load(const char *path, json_t *left_out, bool *is_patronis, FILE *err_out)
+import_file_load(const char *path, json_t *left_out, enum import_format *format, FILE *err_out)
 {
     size_t len;
     char *text = editor_read(path, &len, err_out);
@@ -137,9 +152,12 @@ import_file_load(const char *path, json_t *left_out, bool *is_patronis, FILE *er
     if (text == NULL) {
         return NULL;
     }
-    *is_patronis = !is_postgresql_conf(text);
-    json_t *config =
-        *is_patronis ? read_yaml(path, text, err_out) : read_conf(path, text, left_out, err_out);
+    *format = import_statements_match(text) ? IMPORT_STATEMENTS
+              : is_postgresql_conf(text)    ? IMPORT_CONF
+                                            : IMPORT_PATRONI;
+    json_t *config = *format == IMPORT_STATEMENTS ? read_statements(path, text, left_out, err_out)
+                     : *format == IMPORT_CONF     ? read_conf(path, text, left_out, err_out)
+                                                  : read_yaml(path, text, err_out);
 
     free(text);
     return config;

@@ -21,7 +21,7 @@
 struct import {
     struct change *ch;
     struct patroni_file file;
-    bool is_patronis;
+    enum import_format format;
     json_t *page; /* the document before */
     json_t *changes;
     json_t *warnings;
@@ -123,7 +123,9 @@ take_settings(const struct import *im)
     const char *key;
     json_t *change;
 
-    import_stock_sift(im->ch, &im->file);
+    if (im->format != IMPORT_STATEMENTS) { /* initdb writes no statements */
+        import_stock_sift(im->ch, &im->file);
+    }
     sift_libraries(im, "shared_preload_libraries");
     sift_libraries(im, "session_preload_libraries");
     sift_settings(im);
@@ -170,7 +172,8 @@ fault_of(const struct patroni_file *file)
         }
     }
     return n == 0 ? "the file has no settings to import, or they are already in effect. Use a "
-                    "patroni.yml, the output of patronictl show-config, or a postgresql.conf"
+                    "patroni.yml, the output of patronictl show-config, a postgresql.conf, or "
+                    "ALTER SYSTEM statements"
            : n > DOCUMENT_ENTRIES_MAX ? DOCUMENT_TOO_BIG
                                       : NULL;
 }
@@ -191,7 +194,8 @@ read_config(struct import *im, json_t *config)
          "Patroni read bootstrap.dcs only when it created the cluster. To include later changes, "
          "also import the output of patronictl show-config");
     warn(im,
-         im->is_patronis && strcmp(picture_text(picture, "declaration.failover"), "declared") == 0,
+         im->format == IMPORT_PATRONI &&
+             strcmp(picture_text(picture, "declaration.failover"), "declared") == 0,
          "Patroni fails over automatically, but this cluster waits for you to choose a new "
          "primary. For automatic failover, set HA_FAILOVER=auto");
     answers_free(&answers);
@@ -290,7 +294,7 @@ settings_import(struct change *ch)
                         .changes = json_array(),
                         .warnings = json_array()};
     json_t *config = import_file_load(
-        ch->context->options.words[1], im.file.left_out, &im.is_patronis, ch->context->err);
+        ch->context->options.words[1], im.file.left_out, &im.format, ch->context->err);
     enum exit_status status = config == NULL ? EXIT_USAGE : read_config(&im, config);
 
     status = status == EXIT_YES ? check_access(ch) : status;
