@@ -75,6 +75,7 @@ IN_CI = {
         "settings a_script_can_change_the_roles_and_databases_that_the_agent_corrects"],
     "settings": ["settings a_change_reaches_every_server_by_reload",
                  "settings a_span_with_a_mistaken_unit_gets_a_warning_wherever_it_is_typed"],
+    "ALTER SYSTEM": ["settings alter_system_set_is_refused_with_a_command_that_does_the_same"],
     "settings that fit together": [
         "settings an_import_leaves_the_stock_sizes_out_of_a_new_installation"],
     "Pgpool-II and HAProxy": ["gateway every_role_logs_in_through_pgpool_until_it_is_locked",

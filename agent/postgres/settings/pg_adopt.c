@@ -205,6 +205,7 @@ pg_adopt_read(struct postgres *pg)
         .max_wal_senders = strtoul(value_of(&r, SENDERS), NULL, 0),
         .max_replication_slots = strtoul(value_of(&r, SLOTS), NULL, 0),
         .sizes = r.sizes,
+        .lists_libraries = r.values[LIBRARIES].len != 0,
         .statistics_given = r.statistics_given,
         .preloads_statistics =
             strstr(value_of(altered.values[LIBRARIES].len != 0 ? &altered : &r, LIBRARIES),

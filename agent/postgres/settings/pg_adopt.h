@@ -38,6 +38,7 @@ struct pg_adopted {
     struct pg_sizes sizes;
     unsigned statistics_given; /* see pg_query_stats_take_line() */
     bool preloads_statistics;  /* the files list pg_stat_statements in shared_preload_libraries */
+    bool lists_libraries;      /* postgresql.conf has a shared_preload_libraries */
     struct pg_wal_terms wal;
 };
 

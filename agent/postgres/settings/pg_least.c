@@ -36,6 +36,12 @@
 static const char *const NAMES[PG_LEAST_COUNT] = PG_LEAST_NAMES;
 #define FIRST_OF_PRIMARY 3 /* a primary needs only what its prepared transactions take */
 
+bool
+pg_least_is_shared(const char *name)
+{
+    return pg_least_index(name) < PG_LEAST_COUNT || strcmp(name, "wal_level") == 0;
+}
+
 size_t
 pg_least_index(const char *name)
 {

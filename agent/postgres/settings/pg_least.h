@@ -54,6 +54,9 @@ void pg_least_on_look(struct postgres *pg, bool is_paused, const uint32_t runnin
 /* The index of that setting in the arrays above; PG_LEAST_COUNT when it is none of the five. */
 size_t pg_least_index(const char *name);
 
+/* True for those five and wal_level, which must be the same on all members. */
+bool pg_least_is_shared(const char *name);
+
 /* Adds max_wal_senders and max_replication_slots: as the data had them, or enough for a cluster. */
 void pg_least_add_senders(const struct postgres *pg, struct pg_text *text);
 

@@ -7,19 +7,18 @@
 
 #include "agent/postgres/access/pg_tls.h"
 #include "agent/postgres/common/pg_context.h"
-#include "agent/postgres/common/pg_file.h"
 #include "agent/postgres/common/pg_log.h"
 #include "agent/postgres/common/pg_report.h"
 #include "agent/postgres/datadir/pg_control.h"
 #include "agent/postgres/process/pg_postmaster.h"
 #include "agent/postgres/settings/pg_adopt.h"
+#include "agent/postgres/settings/pg_altered.h"
 #include "agent/postgres/settings/pg_declared.h"
 #include "agent/postgres/settings/pg_fit.h"
 #include "agent/postgres/settings/pg_least.h"
 #include "agent/postgres/settings/pg_owned.h"
 #include "agent/postgres/settings/pg_settings.h"
 #include "agent/postgres/settings/pg_sizes.h"
-#include "agent/postgres/settings/pg_syntax.h"
 #include "agent/postgres/settings/pg_user_conf.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "fence/pulse_page.h"
@@ -95,19 +94,12 @@ static bool
 read_altered(struct postgres *pg)
 {
     struct pg_running *r = pg->running;
-    char path[PG_PATH_MAX + 32];
-    char *text = NULL;
 
     if (r->is_told && memcmp(r->marks, pg->owned->judged, sizeof r->marks) == 0) {
         return false;
     }
     memcpy(r->marks, pg->owned->judged, sizeof r->marks);
-    (void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", pg->config.pgdata);
-    pg_user_conf_free(&r->altered);
-    if (pg_file_read(path, &text, NULL) == HA_OK) {
-        (void)!pg_syntax_parse(text, false, &r->altered, NULL); /* PostgreSQL names a wrong line */
-    }
-    free(text);
+    (void)pg_altered_read(pg, &r->altered); /* PostgreSQL names a wrong line */
     return true;
 }
 
@@ -442,7 +434,7 @@ pg_running_refusal(const struct postgres *pg)
 }
 
 int
-pg_running_drop_adopted(struct postgres *pg, struct err *err)
+pg_running_drop_adopted(struct postgres *pg, const struct pg_user_conf *only, struct err *err)
 {
     const struct pg_user_conf *altered = &pg->running->altered;
     struct pg_user_conf adopted = {0};
@@ -456,7 +448,8 @@ pg_running_drop_adopted(struct postgres *pg, struct err *err)
     for (size_t i = 0; i < pg->user_conf->n; i++) {
         const struct pg_user_setting *s = &pg->user_conf->settings[i];
 
-        if (s->origin >= PG_ORIGIN_ALL && pg_user_conf_agree(pg->user_conf, altered, s->name)) {
+        if (s->origin >= PG_ORIGIN_ALL && pg_user_conf_agree(pg->user_conf, altered, s->name) &&
+            (only == NULL || pg_user_conf_find(only, s->name) != NULL)) {
             (void)pg_user_conf_put(&adopted, s);
         }
     }

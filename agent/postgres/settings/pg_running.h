@@ -15,6 +15,7 @@
 
 #include "base/err.h"
 
+struct pg_user_conf;
 struct postgres;
 struct server_fit;
 
@@ -37,9 +38,11 @@ const struct server_fit *pg_running_fit(const struct postgres *pg);
 /* PostgreSQL's words for what it has refused, or "". Valid until the loop goes on. */
 const char *pg_running_refusal(const struct postgres *pg);
 
-/* Removes each setting of ALTER SYSTEM whose value is the declared one. HA_EREFUSED when the server
- * is not up. */
-int pg_running_drop_adopted(struct postgres *pg, struct err *err) HA_MUST_CHECK;
+/* Removes each setting of ALTER SYSTEM whose value is the declared one, and whose name is in
+ * `only`, unless that is NULL. HA_EREFUSED when the server is not up. */
+int pg_running_drop_adopted(struct postgres *pg,
+                            const struct pg_user_conf *only,
+                            struct err *err) HA_MUST_CHECK;
 
 /* See postgres_set_imposed(). */
 void pg_running_set_imposed(struct postgres *pg, uint8_t imposed);

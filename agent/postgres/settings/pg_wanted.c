@@ -320,8 +320,7 @@ judge_entries(struct change *c, struct err *warning, struct err *err)
 
         c->only_removes = false;
         risk = risk != NULL ? risk : pg_sizes_risk(e.name, e.value, too_large);
-        if (fault == NULL && origin_of(e.scope) != PG_ORIGIN_ALL &&
-            (pg_least_index(e.name) < PG_LEAST_COUNT || strcmp(e.name, "wal_level") == 0)) {
+        if (fault == NULL && origin_of(e.scope) != PG_ORIGIN_ALL && pg_least_is_shared(e.name)) {
             fault = "this setting must be the same on all members, because a standby needs its "
                     "primary's value and any member may become the primary. Set it without --on "
                     "and --role";

@@ -17,6 +17,7 @@ struct agent_edit {
     struct agent_asked asked;
     struct http_ticket ticket;
     bool is_config;                       /* it came as Patroni's /config, and is answered so */
+    document_verdict done;                /* NULL unless the agent itself makes the change */
     const struct document_consumer *next; /* to judge it */
     char warning[2 * HA_ERR_TEXT_MAX];
     struct command command;
@@ -24,7 +25,7 @@ struct agent_edit {
 };
 
 static void
-finish(struct agent *agent, const struct err *outcome)
+answer_client(struct agent *agent, const struct err *outcome)
 {
     struct agent_edit *edit = agent->edit;
     struct api_answer answer = {0};
@@ -43,6 +44,21 @@ finish(struct agent *agent, const struct err *outcome)
         (void)http_finish(agent->http, edit->ticket, &answer.http);
     }
     api_answer_free(&answer);
+}
+
+static void
+finish(struct agent *agent, const struct err *outcome)
+{
+    struct agent_edit *edit = agent->edit;
+
+    if (edit->done == NULL) {
+        answer_client(agent, outcome);
+    } else {
+        if (outcome->code == HA_OK) {
+            audit_act(agent, "cluster", "agent", edit->asked.record.what, "done");
+        }
+        edit->done(agent, outcome);
+    }
     agent->edit = NULL;
     free(edit);
 }
@@ -75,10 +91,13 @@ propose(struct agent *agent)
 }
 
 static bool
-is_concerned(const struct document_consumer *consumer, const struct api_edit *change)
+is_concerned(const struct document_consumer *consumer, const struct agent_edit *edit)
 {
+    const struct api_edit *change = &edit->change;
+
     for (unsigned section = 0; section < DOCUMENT_SECTION_COUNT; section++) {
         if (consumer->judge != NULL && (consumer->sections & DOCUMENT_BIT(section)) != 0 &&
+            (edit->done == NULL || section == DOCUMENT_POSTGRES) &&
             document_section_differs(&change->before, &change->candidate, (uint8_t)section)) {
             return true;
         }
@@ -108,7 +127,7 @@ on_verdict(struct agent *agent, const struct err *verdict)
     while (edit->next->sections != 0) {
         const struct document_consumer *consumer = edit->next++;
 
-        if (is_concerned(consumer, &edit->change)) {
+        if (is_concerned(consumer, edit)) {
             consumer->judge(agent, &edit->change.before, &edit->change.candidate, on_verdict);
             return;
         }
@@ -132,6 +151,34 @@ document_on_reply(struct agent *agent, const struct err *outcome)
     REQUIRE(agent->edit != NULL, "the core answers what it was asked");
     /* Asked again, this agent knows by then whose change came first. */
     finish(agent, outcome->code == HA_EREFUSED ? &overtaken : outcome);
+}
+
+void
+document_edit_as_agent(struct agent *agent,
+                       const struct document *candidate,
+                       const char *note,
+                       document_verdict done)
+{
+    struct agent_edit *edit = MUST(malloc(sizeof *edit));
+    struct audit_record *record = &edit->asked.record;
+    struct err err = {0};
+
+    REQUIRE(agent->edit == NULL, "an agent works on one change at a time");
+    memset(edit, 0, offsetof(struct agent_edit, change));
+    document_copy(&edit->change.before, agent_document(agent));
+    document_copy(&edit->change.candidate, candidate);
+    edit->change.candidate.version++;
+    edit->change.is_dry_run = false;
+    memset(edit->change.note, 0, sizeof edit->change.note);
+    (void)snprintf(edit->change.note, sizeof edit->change.note, "%s", note);
+    record->who = "agent";
+    (void)snprintf(record->address, sizeof record->address, "%s", agent->config.core.address);
+    api_edit_summarize(&edit->change, note, record->what, sizeof record->what);
+    edit->done = done;
+    edit->next = agent_document_consumers(agent);
+    agent->edit = edit;
+    err.code = document_check_size(candidate->bytes, candidate->len, agent->core.state.level, &err);
+    on_verdict(agent, &err);
 }
 
 /* False: `answer` says why this agent does not work on the request. */

@@ -5,7 +5,7 @@
 #ifndef HA_SHELL_DOCUMENT_EDIT_H
 #define HA_SHELL_DOCUMENT_EDIT_H
 
-#include "agent/shell/agent.h"
+#include "agent/shell/settings/document.h"
 
 /* The document or its history, and a change of it. */
 void document_on_read(struct agent *agent,
@@ -20,6 +20,16 @@ void document_on_config(struct agent *agent,
                         const struct http_request *request,
                         const char *changes,
                         struct http_exchange *exchange);
+
+/*
+ * A change that the agent makes itself, while agent->edit is NULL. `candidate` is a changed copy of
+ * the current document, and is copied. Only its section `postgres` is judged. `done` may run before
+ * the call returns.
+ */
+void document_edit_as_agent(struct agent *agent,
+                            const struct document *candidate,
+                            const char *note,
+                            document_verdict done);
 
 /* What became of the proposal: EFFECT_REPLY with AGENT_TOKEN_DOCUMENT. */
 void document_on_reply(struct agent *agent, const struct err *outcome);

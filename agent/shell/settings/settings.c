@@ -131,7 +131,7 @@ settings_on_adopted(struct agent *agent,
                   &err,
                   REASON_NO_DATABASE,
                   "a witness has no PostgreSQL; send the request to a member with a database")
-            : pg_running_drop_adopted(agent->postgres, &err);
+            : pg_running_drop_adopted(agent->postgres, NULL, &err);
     api_reply(&err, &answer);
     audit_and_send(agent, exchange, &answer);
 }

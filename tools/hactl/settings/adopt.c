@@ -8,15 +8,17 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/quote.h"
 #include "tools/hactl/common/polling.h"
 #include "tools/hactl/settings/document.h"
 
 #define PAGE "/hawser/settings/node"
 #define ALTERED "set on this node only"
+#define OF_MEMBER "declared for this node"
 #define LOOK_AGAIN_MS 100
 
 static bool
-is_chosen(const struct options *o, const json_t *row)
+is_named_from(const struct options *o, const json_t *row, const char *source)
 {
     bool is_named = o->n_words == 1;
 
@@ -26,25 +28,44 @@ is_chosen(const struct options *o, const json_t *row)
 
         is_named = is_named || (strlen(name) == len && strncasecmp(o->words[i], name, len) == 0);
     }
-    return is_named && strcmp(picture_text(row, "source"), ALTERED) == 0;
+    return is_named && strcmp(picture_text(row, "source"), source) == 0;
+}
+
+static bool
+is_chosen(const struct options *o, const json_t *row)
+{
+    return is_named_from(o, row, ALTERED);
 }
 
 void
 adopt_warn_of_overrides(struct change *ch)
 {
+    const struct options *o = &ch->context->options;
     struct answers answers;
 
     client_ask_all(&ch->context->agents, PAGE, &answers);
     for (const struct answer *a = answers.at; a < answers.at + answers.n; a++) {
         const json_t *rows = json_object_get(a->json, "settings");
+        const char *address = picture_text(a->json, "address");
 
         for (size_t i = 0; i < json_array_size(rows); i++) {
-            if (is_chosen(&ch->context->options, json_array_get(rows, i))) {
+            const json_t *row = json_array_get(rows, i);
+            const char *name = picture_text(row, "name");
+
+            if (is_chosen(o, row)) {
                 named_fprintf(ch->context->err,
                               "hactl: warning: on %s, a value set with ALTER SYSTEM overrides %s. "
                               "To use the cluster's value, run ALTER SYSTEM RESET there\n",
-                              picture_text(a->json, "address"),
-                              picture_text(json_array_get(rows, i), "name"));
+                              address,
+                              name);
+            } else if (o->on == NULL && is_named_from(o, row, OF_MEMBER)) {
+                named_fprintf(ch->context->err,
+                              "hactl: warning: %s keeps its own value of %s. To use the cluster's "
+                              "value, run: hactl settings unset %s --on %s\n",
+                              address,
+                              name,
+                              quote_shell(name).text,
+                              address);
             }
         }
     }

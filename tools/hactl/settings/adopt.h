@@ -9,7 +9,7 @@
 /* The words after the first are the names to adopt; all of them where there is none. */
 enum exit_status adopt_run(struct change *ch);
 
-/* After `settings set NAME=VALUE...`: warns of each node where ALTER SYSTEM overrides a NAME. */
+/* After `settings set NAME=VALUE...`: warns of each node that has its own value of a NAME. */
 void adopt_warn_of_overrides(struct change *ch);
 
 #endif
