@@ -34,7 +34,6 @@ static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 #define RELEASE_MS 3000
 #define SUCCESSOR_MS 2000 /* this member's grant may be needed */
 #define MILE_MS 20000     /* since the reign was given back, while a standby asks for WAL */
-#define RECORD_MS 1000
 
 #define DOWN (MACHINE_BIT(STOP_RELEASE) | MACHINE_BIT(STOP_RECORD) | MACHINE_BIT(STOP_END))
 
@@ -50,7 +49,7 @@ static const struct machine_row ROWS[] = {
     [STOP_KILL] = MACHINE_WAITS("kill server", DOWN, WAITS_FOR_SERVER, KILL_MS, STOP_END),
     [STOP_RELEASE] = MACHINE_WAITS("release", MACHINE_BIT(STOP_SUCCESSOR), WAITS_FOR_RAFT, RELEASE_MS, STOP_END),
     [STOP_SUCCESSOR] = MACHINE_WAITS("wait for successor", 0, WAITS_FOR_PEER, SUCCESSOR_MS, STOP_END),
-    [STOP_RECORD] = MACHINE_WAITS("record position", 0, WAITS_FOR_RAFT, RECORD_MS, STOP_END),
+    [STOP_RECORD] = MACHINE_WAITS("record position", 0, WAITS_FOR_RAFT, RELEASE_MS, STOP_END),
     [STOP_END] = MACHINE_RESTS("end", MACHINE_BIT(STOP_END)),
 };
 /* clang-format on */
@@ -194,12 +193,18 @@ end_server(struct core *core, struct effect_list *fx)
 }
 
 /* Under `declared` only a switchover moves the reign. A holder that cannot read the log does not
- * learn of one: it stops first, and the leader completes it (governor_take_vacancy()). */
+ * learn of one: it stops first, and the leader completes it (governor_take_vacancy()).
+ * Without a successor the reign is kept, because a new one would begin with a promotion, which
+ * empties the unlogged tables. */
 static bool
 may_another_take_over(const struct core *core)
 {
-    return core->state.declaration.failover == FAILOVER_AUTO ||
-           (core->stop.status != 0 && core->server.was_primary_up && core_has_successor(core));
+    const bool is_auto = core->state.declaration.failover == FAILOVER_AUTO;
+
+    if (core->stop.status != 0) {
+        return is_auto || (core->server.was_primary_up && core_has_successor(core));
+    }
+    return is_auto && !core->stop.leads_shutdown && core_has_successor(core);
 }
 
 /* While the cluster is paused nobody would be appointed, and this member never again. Of an

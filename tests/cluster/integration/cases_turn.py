@@ -66,7 +66,7 @@ def a_witness_takes_its_turn_too(run):
 def after_a_shutdown_of_all_the_only_standby_has_every_commit(run):
     """The standby is told first, and the primary boots last."""
     lab = run.cluster(nodes=2, witnesses=1, failover="auto", is_sync=False,
-                      env={"HA_BOOT_GRACE_MS": "600000"})
+                      env={"HA_BOOT_GRACE_MS": "3000"})
     primary, standby, witness = lab.nodes
     w = run.writers(lab)
     for node in standby, primary, witness:
@@ -83,6 +83,21 @@ def after_a_shutdown_of_all_the_only_standby_has_every_commit(run):
     wait_settled(lab)
     w.wait_acks(labs.boottime_ns())
     no_two_primaries_and_none_lost(w, lab)
+
+
+@scenario
+def after_a_shutdown_of_all_the_primary_resumes_with_its_unlogged_rows(run):
+    lab = run.cluster(env={"HA_BOOT_GRACE_MS": "600000"})
+    primary = wait_settled(lab)
+    primary.sql("CREATE UNLOGGED TABLE cache AS SELECT generate_series(1, 1000)")
+    for node in lab.nodes:
+        node.kill_agent(signal.SIGTERM)
+    for node in lab.nodes:
+        check(labs.ends(node.agent_popen, 120), f"{node.name} does not end")
+    for node in sorted(lab.nodes, key=lambda n: n is primary):
+        node.start()
+    check(wait_settled(lab) is primary, "another member is the primary")
+    check(primary.sql("SELECT count(*) FROM cache") == "1000", "the table was emptied")
 
 
 @scenario

@@ -171,11 +171,12 @@ a_primary_that_returns_is_not_overtaken_while_it_starts(void **unused)
 {
     (void)unused;
     begin(3, 1, SYNC_OFF, MAX_LAG);
-    lab_power_off(&lab, 1);
+    lab.nodes[1].is_stream_cut = true;
+    lab.nodes[0].mile.fails = MILE_JOB_READ;
     lab_run(&lab, 12000);
     stop(0);
-    lab_power_on(&lab, 1);
     lab_run(&lab, 20000);
+    lab.nodes[1].is_stream_cut = false;
     lab.nodes[0].start_us = 20000 * SIM_MS;
     lab_power_on(&lab, 0);
     assert_nothing_lost();
@@ -226,7 +227,8 @@ a_cluster_that_was_shut_down_waits_for_its_primary(void **unused)
     lab_run(&lab, 10000);
     assert_true(lab.sim->has_fired[RULE_BOOT_GRACE]);
     lab_power_on(&lab, 0);
-    assert_nothing_lost();
+    assert_true(lab_run_until_healthy(&lab, 0, LONG_MS));
+    assert_int_equal(lab.nodes[0].core.state.reign, 1);
 }
 
 /* Only the third member has the newest commits when the primary is lost. */

@@ -1,6 +1,7 @@
 /*
  * Goal:   when all members are told to stop, in any order and seconds apart, the last record of
- *         the primary reaches a standby and the log, and any majority then serves without a wait.
+ *         the primary reaches a standby and the log. The primary then resumes without a promotion,
+ *         and any other majority serves after the boot grace.
  * Method: real cores on virtual time (tests/lib/corelab.h), under the simulator's oracle.
  */
 #include <setjmp.h>
@@ -75,7 +76,8 @@ stop_and_start(unsigned n_witnesses, uint8_t failover, uint8_t sync)
                 lab_power_on(&lab, j);
             }
         }
-        assert_true(lab_run_until_healthy(&lab, -1, GRACE_MS / 4));
+        assert_true(lab_run_until_healthy(
+            &lab, -1, failover == FAILOVER_AUTO ? 2 * GRACE_MS : GRACE_MS / 4));
         s = &lab.nodes[lab_primary(&lab)].core.state;
         assert_true(s->timeline == timeline || s->fork_lsn > last_lsn);
         assert_int_equal(lab.violations, 0);
@@ -107,6 +109,44 @@ the_declared_policy_records_the_end_too(void **unused)
 }
 
 static void
+check_resumes(unsigned last)
+{
+    const uint32_t timeline = lab.nodes[last].core.state.timeline;
+
+    lab_power_on(&lab, last);
+    assert_true(lab_run_until_healthy(&lab, (int)last, GRACE_MS / 4));
+    assert_int_equal(lab.nodes[last].core.state.timeline, timeline);
+    assert_int_equal(lab.violations, 0);
+}
+
+static void
+the_last_primary_resumes_on_its_timeline_though_it_boots_last(void **unused)
+{
+    (void)unused;
+    for (unsigned order = 0; order < 2 * N; order++) {
+        begin(0, FAILOVER_AUTO, order % 2 == 0 ? SYNC_QUORUM : SYNC_OFF);
+        const unsigned last = shut_down(order, 300);
+
+        lab_power_on(&lab, (last + 1) % N);
+        lab_power_on(&lab, (last + 2) % N);
+        lab_run(&lab, 10000);
+        check_resumes(last);
+    }
+}
+
+static void
+a_primary_without_a_successor_resumes_on_its_timeline(void **unused)
+{
+    (void)unused;
+    begin(1, FAILOVER_AUTO, SYNC_OFF);
+    lab_power_off(&lab, 1);
+    lab_run(&lab, 1000);
+    lab_stop(&lab, 0);
+    lab_run(&lab, 10000);
+    check_resumes(0);
+}
+
+static void
 the_only_standby_stops_when_no_other_signal_comes(void **unused)
 {
     (void)unused;
@@ -124,6 +164,8 @@ main(void)
         cmocka_unit_test(three_databases_start_without_the_last_primary),
         cmocka_unit_test(the_only_standby_starts_without_the_last_primary),
         cmocka_unit_test(the_declared_policy_records_the_end_too),
+        cmocka_unit_test(the_last_primary_resumes_on_its_timeline_though_it_boots_last),
+        cmocka_unit_test(a_primary_without_a_successor_resumes_on_its_timeline),
         cmocka_unit_test(the_only_standby_stops_when_no_other_signal_comes),
     };
 
