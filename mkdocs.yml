@@ -73,6 +73,7 @@ nav:
       - Find the cause of replication lag: guide/lag.md
       - Add nodes, replace servers, change IP addresses: guide/members.md
       - Shut down for a power cut: guide/power-cut.md
+      - Keep the rows of UNLOGGED tables: guide/unlogged.md
       - Upgrade Hawser or PostgreSQL: guide/upgrades.md
   - Back up and recover:
       - Back up and restore: guide/backup-and-recovery.md

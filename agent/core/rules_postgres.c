@@ -24,6 +24,7 @@
 #include "agent/core/switchover/rules_handover.h"
 #include "agent/core/switchover/rules_restart.h"
 #include "agent/core/switchover/rules_stop.h"
+#include "agent/core/switchover/rules_unlogged.h"
 #include "agent/core/upgrade/rules_upgrade.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/readers.h"
@@ -220,6 +221,7 @@ rules_postgres(struct core *core, struct effect_list *fx)
         site_watch(core, fx);
         heal_step(core, fx);
         scrub_step(core, fx);
+        unlogged_step(core, fx);
     }
     restart_step(core, fx);
     if (ending_step(core, fx)) {

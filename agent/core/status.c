@@ -289,6 +289,8 @@ is_news(const struct core *core, const struct status *old, const struct status *
            old->pg.replay != st->pg.replay || old->pg.reads != st->pg.reads ||
            old->pg.is_reading_wal != st->pg.is_reading_wal || is_comparison_news(old, st) ||
            old->pg.has_unlogged_rows != st->pg.has_unlogged_rows ||
+           old->pg.unlogged.bytes != st->pg.unlogged.bytes ||
+           strcmp(old->pg.unlogged.stranded, st->pg.unlogged.stranded) != 0 ||
            strcmp(old->pg.logical_slots, st->pg.logical_slots) != 0 ||
            strcmp(old->pg.upstream, st->pg.upstream) != 0 || is_damage_news(old, st) ||
            (core->is_watched &&

@@ -185,7 +185,7 @@ static const struct pg_part PARTS[] = {
     {.init = pg_statistics_init, .start = pg_statistics_start, .on_look = pg_statistics_on_look, .stop = pg_statistics_stop, .close = pg_statistics_stop},
     {.open = pg_damage_open, .on_look = pg_damage_on_look, .yields_to_clients = true, .stop = pg_damage_stop},
     {.open = pg_scrub_open, .start = pg_scrub_start, .on_look = pg_scrub_on_look, .stop = pg_scrub_stop},
-    {.open = pg_unlogged_open, .on_look = pg_unlogged_on_look, .yields_to_clients = true},
+    {.open = pg_unlogged_open, .start = pg_unlogged_start, .on_look = pg_unlogged_on_look, .stop = pg_unlogged_stop, .free = pg_unlogged_free},
     {.open = pg_trial_open, .on_look = pg_trial_on_look, .yields_to_clients = true, .stop = pg_trial_stop, .close = pg_trial_stop},
     {.open = pg_prewarm_open, .start = pg_prewarm_start, .on_look = pg_prewarm_on_look, .stop = pg_prewarm_stop},
     {.open = pg_upkeep_open, .start = pg_upkeep_start, .on_look = pg_upkeep_on_look, .yields_to_clients = true, .close = pg_upkeep_close},

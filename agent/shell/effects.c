@@ -15,6 +15,7 @@
 #include "agent/postgres/health/pg_scrub.h"
 #include "agent/postgres/health/pg_watch.h"
 #include "agent/postgres/replication/pg_mile.h"
+#include "agent/postgres/replication/pg_unlogged.h"
 #include "agent/postgres/upgrade/pg_upgrade.h"
 #include "agent/shell/agent.h"
 #include "agent/shell/backup/backup.h"
@@ -326,6 +327,14 @@ run_pg_scrub(struct agent *agent, const struct effect *e)
 }
 
 static void
+run_pg_unlogged(struct agent *agent, const struct effect *e)
+{
+    if (agent->postgres != NULL) {
+        pg_unlogged_set_wish(agent->postgres, &e->pg_unlogged);
+    }
+}
+
+static void
 run_pg_discard(struct agent *agent, const struct effect *e)
 {
     (void)e;
@@ -533,6 +542,7 @@ static void (*const TABLE[EFFECT_TYPE_COUNT])(struct agent *, const struct effec
     [EFFECT_PG_SITE] = run_pg_site,
     [EFFECT_PG_MILE] = run_pg_mile,
     [EFFECT_PG_SCRUB] = run_pg_scrub,
+    [EFFECT_PG_UNLOGGED] = run_pg_unlogged,
     [EFFECT_PG_DISCARD] = run_pg_discard,
     [EFFECT_PG_BALLAST] = run_pg_ballast,
     [EFFECT_PG_CUT_STOP] = run_pg_cut_stop,

@@ -12,7 +12,8 @@ OBJS = ha_fence.o tcp_silence.o room_rule.o lease_view.o lease_host.o access/adm
 	lease/standbys.o lease/worker.o process/imports.o process/process.o process/ticks.o \
 	process/vanished.o replication/failover_slots.o replication/idle_slots.o \
 	replication/senders.o replication/slot_copies.o replication/slot_record.o \
-	replication/subscriptions.o settings/owned.o settings/settings.o standby/asker.o \
+	replication/subscriptions.o replication/unlogged.o \
+	settings/owned.o settings/settings.o standby/asker.o \
 	standby/fresh.o standby/input.o standby/messages.o standby/newest.o standby/replay.o \
 	status/changes.o status/pulse.o status/sessions.o
 EXTENSION = ha_fence

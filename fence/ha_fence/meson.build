@@ -14,6 +14,7 @@ module_sources = files(
   'process/imports.c', 'process/process.c', 'process/ticks.c', 'process/vanished.c',
   'replication/failover_slots.c', 'replication/idle_slots.c', 'replication/senders.c',
   'replication/slot_copies.c', 'replication/slot_record.c', 'replication/subscriptions.c',
+  'replication/unlogged.c',
   'settings/owned.c', 'settings/settings.c',
   'standby/asker.c', 'standby/fresh.c', 'standby/input.c', 'standby/messages.c', 'standby/newest.c',
   'standby/replay.c',

@@ -22,7 +22,7 @@ class HawserLab(gateways.GatewayLab):
 
     def wait_ready(self) -> Any:
         """Returns the primary."""
-        if self.env["HA_SYNC"] != "off":
+        if self.env.get("HA_SYNC") != "off":
             labs.wait_for("commits to wait for a standby",
                           lambda: self.primary().status()["sync"].get("commits") == "held", 120)
         primary = rest.wait(self)

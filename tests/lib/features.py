@@ -56,6 +56,7 @@ IN_CI = {
     "failover from a full disk": ["integration disk_full"],
     "an orderly stop ahead of the standby": [
         "integration a_standby_without_the_end_of_an_orderly_stop_waits_for_the_primary"],
+    "unlogged tables": ["rejoin unlogged_tables_keep_their_rows_and_their_schema_in_a_switchover"],
     "restart of the whole cluster": ["integration the_whole_cluster_restarts"],
     "replacing a member": ["integration a_lost_state_directory_is_replaced"],
     "no second cluster": ["integration empty_nodes_wait_for_the_cluster_that_they_have_had"],

@@ -184,6 +184,8 @@ sim_new(uint64_t seed, int64_t faults_ms, bool is_mixed, bool has_readers, bool 
     }
     sim->delay_max = sim_between(sim, 400, 4 * SIM_MS);
     sim->has_guardian = sim_below(sim, 3) != 0;
+    /* One world in seven has unlogged tables. In a third of those, their conversion hangs. */
+    sim->convert_us = seed % 7 != 3 ? 0 : (seed % 3 == 0 ? 60000 : 300) * SIM_MS;
     for (unsigned i = 0; i < sim->n; i++) {
         sim_init_node(sim, i);
     }

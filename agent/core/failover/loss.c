@@ -7,6 +7,7 @@
 #include "agent/core/replication/copies.h"
 #include "agent/core/replication/max_lag.h"
 #include "agent/core/replication/rejoin.h"
+#include "agent/core/switchover/rules_unlogged.h"
 #include "agent/core/wal/governor_mile.h"
 
 /* The last word of that member, however old; or NULL. */
@@ -233,7 +234,9 @@ loss_judge(const struct core *core,
     }
     if (writer != NULL) {
         memcpy(out->slots, writer->pg.logical_slots, sizeof out->slots);
-        out->has_unlogged_rows = writer->pg.has_unlogged_rows;
+        out->has_unlogged_rows =
+            is_switchover ? unlogged_would_be_lost(core, writer, to == NULL ? NULL : to->status)
+                          : writer->pg.has_unlogged_rows;
     }
     /* A standby also knows the slots for failover whose copy it cannot use yet. */
     if (to != NULL && to->status != NULL && to->status != writer &&

@@ -18,6 +18,7 @@
 #include "agent/core/io/pg_sync.h"
 #include "agent/core/io/scrub_facts.h"
 #include "agent/core/io/site_facts.h"
+#include "agent/core/io/unlogged_facts.h"
 #include "agent/core/io/upgrade_facts.h"
 #include "base/err.h"
 #include "base/log_level.h"
@@ -52,6 +53,7 @@ enum effect_type {
     EFFECT_PG_SITE,     /* whether the other site is asked */
     EFFECT_PG_MILE,     /* begin a job of the last mile */
     EFFECT_PG_SCRUB,    /* whether it reads its data through */
+    EFFECT_PG_UNLOGGED, /* whether its unlogged tables are to be logged, for a switchover */
     EFFECT_RAFT_START,  /* start Raft as this member, founding first or not */
     EFFECT_RAFT_TRANSFER,
     EFFECT_RAFT_ADD,
@@ -104,6 +106,7 @@ struct effect {
         struct site_wish pg_site;
         struct mile_job pg_mile;
         struct scrub_wish pg_scrub;
+        struct unlogged_wish pg_unlogged;
         struct {
             uint32_t delay_ms; /* recovery_min_apply_delay; 0 = as the settings say */
             bool is_aside;     /* tagged delay or upstream: it is not kept ready for a promotion */

@@ -12,6 +12,7 @@
 
 #include "agent/core/io/room_facts.h"
 #include "agent/core/io/scrub_facts.h"
+#include "agent/core/io/unlogged_facts.h"
 #include "store/state/state.h"
 
 enum pg_run {
@@ -187,6 +188,7 @@ struct pg_facts {
     struct pg_diverged_facts diverged; /* also while stopped */
     struct room_facts room;
     struct pg_trial_facts trial;
+    struct unlogged_facts unlogged;
     struct scrub_facts scrub; /* also while stopped */
 
     /* Of the own server only; the status message has no place for them: */

@@ -1,8 +1,8 @@
 /*
- * The planned switchover, as its old primary lives it: checkpoint while clients
- * are served, gateways hold them, fast stop under a kept lease (else the last WAL would not leave),
- * the successor's word that it has everything, release. Whenever a step cannot
- * be done, the old primary serves again: nothing is lost.
+ * The planned switchover, as its old primary lives it: unlogged tables and a checkpoint while
+ * clients are served, gateways hold them, fast stop under a kept lease (else the last WAL would not
+ * leave), the successor's word that it has everything, release. Whenever a step cannot be done, the
+ * old primary serves again: nothing is lost.
  */
 #include "agent/core/switchover/rules_handover.h"
 
@@ -11,6 +11,7 @@
 #include "agent/core/health/rules_sick.h"
 #include "agent/core/lease/rules_vacate.h"
 #include "agent/core/switchover/rules_hold.h"
+#include "agent/core/switchover/rules_unlogged.h"
 #include "agent/core/view/effects.h"
 #include "agent/core/view/machine.h"
 #include "agent/core/view/proposer.h"
@@ -31,9 +32,10 @@ static void on_late(struct core *core, struct effect_list *fx, uint8_t from);
 
 /* clang-format off */
 static const struct machine_row ROWS[] = {
-    [HANDOVER_NONE] = MACHINE_RESTS("none", MACHINE_BIT(HANDOVER_CHECKPOINT)),
+    [HANDOVER_NONE] = MACHINE_RESTS("none", MACHINE_BIT(HANDOVER_CONVERT) | MACHINE_BIT(HANDOVER_CHECKPOINT)),
+    [HANDOVER_CONVERT] = MACHINE_WAITS("convert", OVER, WAITS_FOR_SERVER, UNLOGGED_MS, HANDOVER_CHECKPOINT),
     /* A large one takes its time; clients are served. */
-    [HANDOVER_CHECKPOINT] = MACHINE_WAITS("checkpoint", MACHINE_BIT(HANDOVER_QUIET) | OVER,
+    [HANDOVER_CHECKPOINT] = MACHINE_WAITS("checkpoint", MACHINE_BIT(HANDOVER_CONVERT) | MACHINE_BIT(HANDOVER_QUIET) | OVER,
                                           WAITS_FOR_OPERATION, 120000, HANDOVER_NONE),
     [HANDOVER_QUIET] = MACHINE_WAITS("quiet", MACHINE_BIT(HANDOVER_STOP) | OVER,
                                      WAITS_FOR_GATEWAYS, HOLD_VERDICT_MS, HANDOVER_NONE),
@@ -90,10 +92,31 @@ call_off(struct core *core, struct effect_list *fx, const char *why)
     core->handover.off = core->state.handover;
 }
 
+/* The checkpoint runs while clients are served: the one at shutdown, which they wait for, is short
+ * then. */
+static void
+begin_checkpoint(struct core *core, struct effect_list *fx)
+{
+    if (core->handover.machine.state != HANDOVER_CHECKPOINT) {
+        move(core, fx, HANDOVER_CHECKPOINT);
+    }
+    (void)effect_pg(core, fx, PG_OP_CHECKPOINT, NULL);
+    core_explain(core, fx, RULE_HANDOVER_CHECKPOINT);
+}
+
+static void
+await_conversion(struct core *core, struct effect_list *fx)
+{
+    move(core, fx, HANDOVER_CONVERT);
+    core_explain(core, fx, RULE_HANDOVER_CONVERT);
+}
+
 static void
 on_late(struct core *core, struct effect_list *fx, uint8_t from)
 {
-    if (from == HANDOVER_CHECKPOINT) {
+    if (from == HANDOVER_CONVERT) {
+        begin_checkpoint(core, fx);
+    } else if (from == HANDOVER_CHECKPOINT) {
         call_off(core, fx, "the checkpoint took too long");
     } else if (from == HANDOVER_QUIET) {
         call_off(core, fx, "PostgreSQL could not be stopped");
@@ -110,8 +133,7 @@ handover_is_asked(const struct core *core)
     return core->state.handover != 0 && core->state.handover != core->handover.off;
 }
 
-/* The checkpoint runs while clients are served: the one at shutdown, which they wait for, is short
- * then. */
+/* Where no unlogged table is known, the search for new ones runs beside the checkpoint. */
 static void
 begin(struct core *core, struct effect_list *fx)
 {
@@ -119,9 +141,11 @@ begin(struct core *core, struct effect_list *fx)
             "a switchover begins while the primary serves");
     REQUIRE(core->state.handover != core->durable.id, "a switchover goes to another member");
     sick_release_ballast(core, fx);
-    move(core, fx, HANDOVER_CHECKPOINT);
-    (void)effect_pg(core, fx, PG_OP_CHECKPOINT, NULL);
-    core_explain(core, fx, RULE_HANDOVER_CHECKPOINT);
+    if (unlogged_begin(core, fx, successor(core))) {
+        await_conversion(core, fx);
+    } else {
+        begin_checkpoint(core, fx);
+    }
 }
 
 /* Clients are served again by now: the log hears second that nobody is to take over. */
@@ -213,6 +237,8 @@ handover_on_done(struct core *core, struct effect_list *fx, uint8_t op, int rc)
     if (core->handover.machine.state == HANDOVER_CHECKPOINT && op == PG_OP_CHECKPOINT) {
         if (!server_may_stop_after(core, rc)) {
             call_off(core, fx, "the checkpoint failed");
+        } else if (unlogged_is_converting(core)) {
+            await_conversion(core, fx);
         } else {
             stop_serving(core, fx);
         }
@@ -308,6 +334,7 @@ handover_step(struct core *core, struct effect_list *fx)
     const bool is_stopped = core->pg.run == PG_RUN_STOPPED && core->server.op == PG_OP_NONE;
 
     switch ((enum handover_state)core->handover.machine.state) {
+    case HANDOVER_CONVERT:
     case HANDOVER_CHECKPOINT:
     case HANDOVER_QUIET:
         if (core->state.is_paused) {
@@ -316,6 +343,10 @@ handover_step(struct core *core, struct effect_list *fx)
             call_off(core, fx, is_stopped ? "PostgreSQL exited" : "the request was withdrawn");
         } else if (core->handover.machine.state == HANDOVER_QUIET) {
             stop_when_quiet(core, fx);
+        } else if (core->handover.machine.state == HANDOVER_CONVERT) {
+            if (!unlogged_is_awaited(core, successor(core))) {
+                begin_checkpoint(core, fx);
+            }
         } else if (core_is_stopping(core) && !core->sick.is_leaving
                        ? server_checkpoint_is_overdue(core, fx)
                        : core->status.is_leaving && for_ms > CHECKPOINT_SICK_MS) {

@@ -29,6 +29,7 @@ enum pg_job_kind {
     PG_JOB_PREWARM,
     PG_JOB_VERIFY, /* reads data that may be damaged */
     PG_JOB_SCRUB,
+    PG_JOB_UNLOGGED,
     PG_JOB_KINDS,
 };
 

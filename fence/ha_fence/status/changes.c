@@ -20,6 +20,7 @@
 #include "fence/ha_fence/gateway/pooled.h"
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/health/tablespaces.h"
+#include "fence/ha_fence/replication/unlogged.h"
 
 static ProcessUtility_hook_type prev_process_utility = NULL;
 static bool has_changed_access = false;
@@ -123,6 +124,7 @@ changes_process_utility(PlannedStmt *stmt,
     const ProcessUtility_hook_type next =
         prev_process_utility != NULL ? prev_process_utility : standard_ProcessUtility;
     bool is_locked = false;
+    bool sets_persistence = false;
 
     if (!IsA(stmt->utilityStmt, TransactionStmt)) {
         is_locked = fence_catalog_lock(stmt->utilityStmt);
@@ -132,6 +134,7 @@ changes_process_utility(PlannedStmt *stmt,
         fence_end_if_outdated(stmt->utilityStmt);
         fence_end_pooled(stmt->utilityStmt);
         fence_tablespace_check(stmt->utilityStmt);
+        sets_persistence = fence_unlogged_is_chosen(stmt->utilityStmt);
     }
 #if PG_VERSION_NUM >= 140000
     next(stmt, text, is_read_only_tree, context, params, env, dest, completion);
@@ -141,6 +144,9 @@ changes_process_utility(PlannedStmt *stmt,
     if (is_locked) { /* other statements, such as ROLLBACK, may have freed `stmt` */
         fence_keep_lookup_grant(stmt->utilityStmt);
         fence_catalog_unlock(stmt->utilityStmt);
+    }
+    if (sets_persistence) {
+        fence_unlogged_drop_marks(stmt->utilityStmt);
     }
 }
 

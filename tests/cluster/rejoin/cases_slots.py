@@ -391,6 +391,7 @@ def each_command_that_hands_over_names_what_was_made_a_moment_ago(run):
     def check_says(text, *words):
         done = lab.hactl(*words, check=True, seconds=120)
         check(text in done.stdout + done.stderr, f"hactl {words}: {done.stdout}{done.stderr}")
+    n1.sql("CREATE PUBLICATION keeps_tables_unlogged")
     for _ in range(2):
         n1.sql("CREATE UNLOGGED TABLE cache AS SELECT 1")
         check_says("At risk: the rows of unlogged tables", "plan", n2.name)

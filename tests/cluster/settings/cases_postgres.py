@@ -254,7 +254,8 @@ def a_primary_is_restarted_in_place_where_a_switchover_would_lose_rows(run):
     lab = run.cluster(failover="auto")
     primary, standby = lab.wait_primary(), standbys(lab)[0]
     lab.hactl("settings", "set", "max_connections=120", check=True)
-    primary.sql("CREATE UNLOGGED TABLE cache AS SELECT 1")
+    primary.sql("CREATE PUBLICATION keeps_tables_unlogged",
+                "CREATE UNLOGGED TABLE cache AS SELECT 1")
     said = lab.hactl("restart", "--pending", check=True, seconds=300).stdout
     check("could lose the rows of unlogged tables" in said, said)
     check(lab.wait_primary().sql("SELECT count(*) FROM cache", "SHOW max_connections").split()

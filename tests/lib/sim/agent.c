@@ -165,6 +165,9 @@ run_effect(struct sim_node *n, const struct effect *e)
     case EFFECT_PG_SCRUB:
         scrub_tell(n, &e->pg_scrub);
         break;
+    case EFFECT_PG_UNLOGGED:
+        unlogged_tell(n, &e->pg_unlogged);
+        break;
     case EFFECT_PG_DISCARD:
         postgres_discard(n);
         break;

@@ -301,6 +301,7 @@ postgres_facts(const struct sim_node *n, struct pg_facts *f)
     f->min_recovery_lsn = pg->data == PG_DATA_STANDBY ? pg->lsn : 0;
     settings_facts(n, f);
     ailments_facts(n, f);
+    unlogged_facts(n, f);
 }
 
 bool

@@ -166,6 +166,12 @@ struct sim_scrub {
     bool hangs;
 };
 
+/* The conversion of the unlogged tables for a switchover. */
+struct sim_unlogged {
+    uint32_t id; /* of the wish that holds; 0 = none does */
+    int64_t done_at;
+};
+
 struct sim_pg {
     uint8_t run;  /* enum pg_run */
     uint8_t data; /* enum pg_data: EMPTY, PRIMARY, STANDBY, TORN */
@@ -183,6 +189,7 @@ struct sim_pg {
     bool has_old;
     bool has_bad_page; /* that its agent has confirmed */
     struct sim_scrub scrub;
+    struct sim_unlogged unlogged;
     int32_t exit_status;
     uint8_t op;
     char op_from[HA_ADDRESS_MAX];
@@ -471,6 +478,7 @@ struct sim {
     bool has_readers;  /* and members turn from voters to readers and back */
     bool has_commands; /* members are changed by hactl members, or by the job's list */
     bool has_guardian;
+    int64_t convert_us;     /* what the conversion of unlogged tables takes; 0 = there are none */
     bool has_link_lists;    /* an agent hears only those whom link_admits() */
     bool has_hidden_pauses; /* of which no clock tells: only synchronous commits are safe then */
     bool is_calm;           /* the faults are over */
@@ -723,6 +731,11 @@ void scrub_tell(struct sim_node *n, const struct scrub_wish *wish);
 /* With each look at the server. */
 void scrub_go_on(struct sim_node *n);
 void scrub_on_copy(struct sim_node *n, const struct sim_node *from);
+
+/* ---- unlogged.c ---- */
+
+void unlogged_tell(struct sim_node *n, const struct unlogged_wish *wish);
+void unlogged_facts(const struct sim_node *n, struct pg_facts *f);
 
 /* ---- poolers.c ---- */
 

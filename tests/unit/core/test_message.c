@@ -37,7 +37,7 @@ static const char *const NAMES[MESSAGE_TYPE_COUNT] = {
 
 /* Where a message has grown since: the file of what is written today. */
 static const char *const NEWEST[MESSAGE_TYPE_COUNT] = {
-    [MESSAGE_STATUS] = "message_status_25",
+    [MESSAGE_STATUS] = "message_status_26",
     [MESSAGE_LEASE_REQUEST] = "message_lease_request_2",
 };
 
@@ -145,6 +145,7 @@ a_status(void)
                              .diverged = {.n_cases = 81, .n_unsaved = 82, .n_commits = 83},
                              .logical_slots = "orders",
                              .has_unlogged_rows = true,
+                             .unlogged = {88, "hen", "egg", 89, 0},
                              .lost_slots = {.n = 84, .names = "feed", .are_given_up = true},
                              .filling_slots = "forgotten",
                              .reads = PG_READS_REFUSED,
@@ -276,6 +277,7 @@ what_the_first_version_wrote_is_read(void **state)
             m.status.pg.diverged = (struct pg_diverged_facts){0};
             m.status.pg.logical_slots[0] = 0;
             m.status.pg.has_unlogged_rows = false;
+            m.status.pg.unlogged = (struct unlogged_facts){0};
             m.status.pg.reads = PG_READS_ANY;
             m.status.pg.lost_slots = (struct pg_lost_slots){0};
             m.status.pg.unarchived = (struct pg_unarchived){0};
@@ -323,7 +325,7 @@ static void
 every_status_that_was_ever_written_is_read(void **state)
 {
     (void)state;
-    for (unsigned form = 2; form <= 23; form++) {
+    for (unsigned form = 2; form <= 25; form++) {
         struct message got;
         uint8_t bytes[MESSAGE_BYTES_MAX];
         char name[32];

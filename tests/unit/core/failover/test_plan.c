@@ -60,6 +60,7 @@ static void
 n1_has_unlogged_tables(struct core *core)
 {
     status_of(core, N1)->pg.has_unlogged_rows = true;
+    (void)snprintf(status_of(core, N1)->pg.unlogged.stranded, UNLOGGED_NAMES_MAX, "cache");
 }
 
 static void
