@@ -36,9 +36,8 @@ static int
 read_scope(struct config *out, struct err *err)
 {
     const char *variable = config_env("HA_SCOPE") != NULL ? "HA_SCOPE" : "STACK";
-    const char *stack = config_env(config_env("STACK") != NULL ? "STACK" : "HA_SCOPE");
+    const char *stack = config_env("STACK");
 
-    (void)snprintf(out->stack, sizeof out->stack, "%s", stack != NULL ? stack : "");
     if (config_parse_text(
             variable, config_env_or_default(variable), out->scope, HA_NAME_MAX, err) != HA_OK) {
         return HA_EINVAL;
@@ -50,6 +49,7 @@ read_scope(struct config *out, struct err *err)
                        variable,
                        out->scope);
     }
+    (void)snprintf(out->stack, sizeof out->stack, "%s", stack != NULL ? stack : out->scope);
     return HA_OK;
 }
 

@@ -126,7 +126,7 @@ struct config {
     char http_networks[CONFIG_TEXT_MAX]; /* as client_networks */
     struct http_login_names http_names;
     char scope[HA_NAME_MAX]; /* HA_SCOPE */
-    char stack[HA_NAME_MAX]; /* STACK, or else HA_SCOPE; "" = neither is set */
+    char stack[HA_NAME_MAX]; /* STACK, or else the scope */
     char command_name[128];  /* HAWSER_COMMAND */
 
     /* The gateways; hosts "" = none. */

@@ -262,6 +262,7 @@ copy_config(struct postgres *pg, const struct postgres_config *config)
         &c->server_env,
         &c->backup_program,
         &c->backup_repository,
+        &c->stack,
         &c->restore_from,
         &c->restore_to,
         &c->restore_cluster,

@@ -359,6 +359,7 @@ postgres_config_of(const struct config *c)
         .disk_reserve = c->core.disk_reserve,
         .backup_program = c->backup.program,
         .backup_repository = c->backup.repository,
+        .stack = c->stack,
         .restore_from = c->backup.restore_from,
         .restore_to = c->backup.restore_to,
         .restore_cluster = c->backup.restore_cluster,

@@ -15,7 +15,7 @@
 struct task {
     const char *repository; /* as HA_BACKUP has it */
     const char *cluster;    /* Hawser's cluster id, which names the stanza */
-    const char *stack;      /* backup: the name that is noted with it */
+    const char *stack;      /* of this cluster; a backup notes it, and a restore compares it */
     const char *run_dir;    /* has the server's socket, and takes locks and small files */
     const char *bin_dir;
     const char *pgdata;

@@ -216,7 +216,7 @@ pg_backup_restore(struct pg_job *job, const char *data)
     const char *argv[] = {[COMMON_ARGS] = "--repository", c->restore_from,
                           "--cluster", c->restore_cluster, "--target", c->restore_to,
                           "--timeline", c->restore_timeline, "--as-of", c->restore_as_of,
-                          "--user", c->superuser, "restore", NULL};
+                          "--stack", c->stack, "--user", c->superuser, "restore", NULL};
     /* clang-format on */
     struct pg_text origin = {0};
     struct fetch fetch;

@@ -82,7 +82,7 @@ struct postgres_config {
     unsigned n_inherit_fds;
     /* docs/guide/backup-and-recovery.md; "" = not set. With restore_from, the first data are
      * restored, not made. */
-    const char *backup_program, *backup_repository;
+    const char *backup_program, *backup_repository, *stack;
     const char *restore_from, *restore_to, *restore_cluster, *restore_timeline, *restore_as_of;
     char other_site[HA_MEMBERS_MAX][HA_ADDRESS_MAX]; /* its database members */
     size_t n_other_site;

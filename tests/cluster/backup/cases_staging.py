@@ -9,7 +9,8 @@ from advice import findings, follow
 from backuplab import archive
 from cases_app_life import as_shop, with_app
 from cases_open import typed
-from harness import check, scenario, wait_for
+from harness import Missing, check, scenario, wait_for
+from lab import PG_MAJOR
 from polling import Session
 
 
@@ -48,6 +49,27 @@ def a_cluster_of_another_stack_is_no_successor(run):
           {production: "shop", staging: "staging", successor: "shop"}, rows)
     _, first, last, megabytes = rows[production]
     check(first < ended <= last and int(megabytes) > 10, rows)
+
+
+@scenario
+def only_a_restore_under_the_same_name_keeps_the_jobs_of_pg_cron_active(run):
+    if not pathlib.Path(f"/usr/share/postgresql/{PG_MAJOR}/extension/pg_cron.control").exists():
+        raise Missing("the extension pg_cron: dev/install-packages full")
+    n1 = run.backed_up(nodes=1, STACK="", POSTGRESQL_CONF="shared_preload_libraries=pg_cron|"
+                       "cron.database_name=shop").nodes[0]
+    production = n1.status()["cluster_id"]
+    n1.sql('CREATE DATABASE "a=\'b\nñ"', "CREATE DATABASE shop",
+           "ALTER DATABASE shop SET default_transaction_read_only = on")
+    n1.sql("SET default_transaction_read_only = off", "CREATE EXTENSION pg_cron",
+           "SELECT cron.schedule('0 3 1 1 *', 'SELECT 1')", database="shop")
+    archive(n1)
+    for scope, wanted in ("staging", "f"), ("", "t"):
+        run.found_again("latest", HA_SCOPE=scope, HA_RESTORE_CLUSTER=production)
+        wait_backup(run)
+        active = n1.sql("SELECT active FROM cron.job", database="shop")
+        check(active == wanted, f"with HA_SCOPE={scope}, the job's column active is {active}")
+        said = n1.status()["restored"]
+        check(("pg_cron" in said) == (wanted == "f"), said)
 
 
 @scenario

@@ -12,6 +12,7 @@
 #include "tools/habackup/backup/driver.h"
 #include "tools/habackup/backup/progress.h"
 #include "tools/habackup/backup/repository.h"
+#include "tools/habackup/bootstrap/jobs.h"
 #include "tools/habackup/bootstrap/partial.h"
 #include "tools/habackup/bootstrap/reading.h"
 #include "tools/habackup/bootstrap/recovery.h"
@@ -232,6 +233,16 @@ stop_at_last_commit(struct plan *p, struct recovery *r, struct err *err)
                                                    : recover_again(p, r, NEXT_RECORD_SQL, err);
 }
 
+static void
+mention_count(const char *what, unsigned n, struct err *said)
+{
+    const size_t len = strlen(said->text);
+
+    if (n != 0) {
+        (void)snprintf(said->text + len, sizeof said->text - len, "; %s: %u", what, n);
+    }
+}
+
 int
 restore_primary(const struct task *task, struct err *said)
 {
@@ -255,19 +266,19 @@ restore_primary(const struct task *task, struct err *said)
         return said->code;
     }
     char *n_disabled = NULL;
-    const int rc = restore_finish(
-        &p, &r, recovery_ask(&r, "template1", UNSUBSCRIBE_SQL, &n_disabled, said), said);
-    const size_t len = strlen(said->text);
+    unsigned n_jobs = 0;
+    int rc = recovery_ask(&r, "template1", UNSUBSCRIBE_SQL, &n_disabled, said);
+    const unsigned n_subscriptions = rc == HA_OK ? (unsigned)strtoul(n_disabled, NULL, 10) : 0;
 
-    if (rc == HA_OK && n_disabled != NULL && strcmp(n_disabled, "0") != 0) {
-        (void)snprintf(
-            said->text + len, sizeof said->text - len, "; subscriptions disabled: %s", n_disabled);
-    }
     free(n_disabled);
+    rc = rc == HA_OK ? jobs_deactivate_in_copy(&r, &n_jobs, said) : rc;
+    rc = restore_finish(&p, &r, rc, said);
     if (rc == HA_OK) {
         struct descent descent;
         struct err unread = {0};
 
+        mention_count("subscriptions disabled", n_subscriptions, said);
+        mention_count("jobs of pg_cron deactivated in this copy", n_jobs, said);
         (void)!descent_read(&p, 0, &descent, &unread); /* the data are restored in any case */
         descent_mention(&descent, said);
     }
