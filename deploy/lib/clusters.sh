@@ -4,7 +4,7 @@
 # shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
-RECEIVER_VARIABLES='NOTIFY_SECRET HA_WEBHOOK_URL'
+RECEIVER_VARIABLES='NOTIFY_SECRET HA_WEBHOOK_URL HA_HOOKS'
 clusters=''  # the table of tools/habackup/catalog/clusters.h, indented
 original=''  # the stack whose backups are restored; '' if it is not known
 inherited=() # sums of the settings that this stack has from that one
@@ -79,14 +79,17 @@ list_receivers() {
     [ -z "$saved_stack" ] || cat "$scratch/saved-receivers"
 }
 
-# $1: a variable; $2: the output of list_receivers. No manager can read a secret, so its name must tell.
+# $1: a variable; $2: the output of list_receivers. No manager can read a secret, and no service shows where its hooks
+# came from, so the name of the secret or directory must tell.
 is_inherited() {
     local users value=${!1}
-    if [[ $1 = NOTIFY_SECRET && $value = "$original"_* ]]; then
+    [ "$1" != HA_HOOKS ] || value=$(basename -- "$value")
+    if [[ $1 != HA_WEBHOOK_URL && $value = "$original"_* ]]; then
         [[ $STACK != "$original"_* || $value != "$STACK"_* ]]
         return
     fi
-    [[ $1 != NOTIFY_SECRET || $value != "$STACK"_* ]] || return 1
+    [[ $1 = HA_WEBHOOK_URL || $value != "$STACK"_* ]] || return 1
+    [ "$1" != HA_HOOKS ] || return 0
     users=$(setting="$1=$(template_escape "$value")" awk 'substr($0, length($1) + 2) == ENVIRON["setting"] {print $1}' <<<"$2")
     if [ -n "$users" ]; then
         grep -qvxF "${STACK}_database" <<<"$users"
@@ -115,8 +118,6 @@ find_inherited_receivers() {
     done
     say "the backups are of the stack $original, so the stack $STACK becomes a copy of it. To give an application of" \
         "the copy its own password and secrets, run this after the restore: $(me app add NAME)"
-    [ -z "${HA_HOOKS:-}" ] ||
-        warn "the copy runs the programs in $HA_HOOKS too. If they act on the original, remove HA_HOOKS and deploy"
 }
 
 # $1: the record of an earlier restore, whose sums stay (tools/hadeploy/backup/inherited.c).

@@ -79,6 +79,20 @@ def on_other_machines_only_the_same_stack_keeps_the_receivers():
                 yield f"{stack} with {secret}: {receivers(swarm, stack)}"
 
 
+def a_copy_runs_only_hooks_of_its_own():
+    for stack, hooks, is_run in (("hawser", "hooks", True), ("staging", "hooks", False),
+                                 ("staging", "staging_hooks/", True)):
+        with rotations.Swarm(has_secrets=False) as swarm:
+            swarm.write(f"{hooks}/move-address", "#!/bin/sh\n")
+            os.chmod(swarm.dir / hooks / "move-address", 0o755)
+            prepare(swarm, f"STACK={stack}\nHA_HOOKS={hooks}\n")
+            swarm.clusters = table((OLD, "hawser"))
+            restore(swarm)
+            task = docker_model.container_spec(swarm.services(stack)["database"])
+            if ("HA_HOOKS=/run/configs/hooks" in task["Env"]) != is_run:
+                yield f"{stack} with HA_HOOKS={hooks}: the hooks run: {not is_run}"
+
+
 def a_saved_file_gives_its_receivers_only_to_the_same_stack():
     for env, wanted in ({}, [HOOK, "key", "phone"]), ({"STACK": "staging"}, []):
         with rotations.Swarm(has_secrets=False) as swarm:
@@ -200,6 +214,7 @@ def a_swap_names_the_services_of_the_application():
 
 CHECKS = (a_copy_beside_production_never_gets_its_receivers,
           on_other_machines_only_the_same_stack_keeps_the_receivers,
+          a_copy_runs_only_hooks_of_its_own,
           a_saved_file_gives_its_receivers_only_to_the_same_stack,
           lost_volumes_lead_to_the_backups, a_restore_lists_the_clusters_of_its_repository,
           an_existing_role_is_adopted_before_it_gets_secrets,

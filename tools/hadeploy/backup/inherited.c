@@ -13,7 +13,7 @@ inherited_ignore(const struct deployment *d)
     const struct list record = split(record_of(d, "copy"));
     struct list ignored = {0};
 
-    EACH_IN(name, split("NOTIFY_SECRET HA_WEBHOOK_URL")) {
+    EACH_IN(name, split("NOTIFY_SECRET HA_WEBHOOK_URL HA_HOOKS")) {
         if (list_has(record, sum_of(format("%s=%s", name, env_get(name)), "", 0))) {
             list_add(&ignored, name);
             env_export(name, "");
@@ -28,8 +28,8 @@ inherited_ignore(const struct deployment *d)
     }
     if (request.decision == DECIDE_DEPLOY || request.decision == DECIDE_CHECK) {
         TELL("note this stack is a copy of the stack %s, so it ignores the inherited %s, and does "
-             "not use the notification channels or the heartbeat of that stack. To get "
-             "notifications from the copy, set other values. If the copy replaces the original, "
+             "not use the notification channels, the heartbeat or the hooks of that stack. To give "
+             "the copy its own, set other values. If the copy replaces the original, "
              "run `docker config rm %s`, then deploy again",
              list_item(record, 0),
              list_join(ignored, " and "),
