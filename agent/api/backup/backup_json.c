@@ -42,6 +42,7 @@ static const struct field OF_RECORD[] = {
     NUMBER(backup_record, stalled_s),
     NUMBER(backup_record, drop_mb),
     NUMBER(backup_record, drop_timeline),
+    NUMBER(backup_record, hole_timeline),
     {NULL, 0, 0},
 };
 

@@ -77,6 +77,10 @@ struct backup_record {
     int64_t drop_mb; /* 0 = nobody has agreed to that */
     int64_t drop_timeline;
 
+    /* Of the last primary that has reported a hole in the archive, also without HA_BACKUP; 0 = no
+     * hole is known. */
+    int64_t hole_timeline;
+
     struct backup_job job;
     struct backup_result results[TOPIC_COUNT];
 };

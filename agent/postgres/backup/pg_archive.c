@@ -139,7 +139,8 @@ asks_the_same(const struct pg_archive_job *a, const struct pg_archive_job *b)
 {
     return a->timeline == b->timeline && a->lsn / b->segment_bytes == b->lsn / b->segment_bytes &&
            a->dropped.lsn == b->dropped.lsn && a->unarchived.lsn == b->unarchived.lsn &&
-           a->unarchived.timeline == b->unarchived.timeline && !b->has_hole && b->refused[0] == 0;
+           a->unarchived.timeline == b->unarchived.timeline && !b->has_hole && !b->ends_hole &&
+           b->refused[0] == 0;
 }
 
 void
@@ -159,11 +160,14 @@ pg_archive_on_look(struct postgres *pg)
         return;
     }
     a->at_ms = now + EVERY_MS;
+    const struct pg_backup_wish *wish = pg_backup_wish(pg);
     struct pg_archive_job job = job_of(pg);
 
     memcpy(job.refused, a->refused, sizeof a->refused);
     a->refused[0] = '\0';
-    job.has_hole = a->is_hole_new;
+    job.has_hole = a->is_hole_new ||
+                   (is_primary && wish->hole_timeline != 0 && wish->hole_timeline != job.timeline);
+    job.ends_hole = pg->facts.has_archive_hole && wish->backed_up_timeline == job.timeline;
     if (a->is_job_primarys != is_primary || !asks_the_same(&a->asked, &job)) {
         a->stamp = 0;
     }

@@ -336,6 +336,8 @@ pg_archive_marks_lead(struct pg_archive_job *job)
     }
     if (job->has_hole) {
         note_hole(dir);
+    } else if (job->ends_hole) {
+        (void)unlinkat(dirfd(dir), HOLE, 0);
     }
     job->has_hole = faccessat(dirfd(dir), HOLE, F_OK, 0) == 0;
     if (job->refused[0] != '\0') {

@@ -3,7 +3,8 @@
  *
  * PostgreSQL knows NAME.ready and NAME.done, and reads over the agent's two: NAME.refused stands
  * back until the archive has taken another file, NAME.retried is being offered the second time.
- * A file named `hole` there says that the archive lacks WAL for good, until an operator removes it.
+ * A file named `hole` there says that the archive lacks WAL for good. It stays until a backup of
+ * Hawser's follows the hole, or an operator removes the file.
  *
  * Threads: any; a job shares nothing. Blocks for some readings of the directory.
  * Errors:  what cannot be renamed is tried by the next job.
@@ -31,6 +32,7 @@ struct pg_archive_job {
     /* Standby: the first segment that the archive lacks is not here. Primary: given, to be noted;
      * and found, if it is noted. */
     bool has_hole;
+    bool ends_hole;     /* given to a primary: a backup has followed the hole */
     bool has_inherited; /* primary: a file of an earlier timeline is .ready */
     bool is_changed;    /* primary: the archiver has another file to begin with */
     bool is_given_up;   /* primary: `refused` counts as archived now */

@@ -24,7 +24,9 @@ struct pg_backup_wish {
     uint32_t wal_max_age_s;
     uint64_t drop_lsn; /* an operator has given up the unarchived WAL before it; 0 = none */
     uint32_t drop_timeline;
-    bool is_clone_source; /* it is wanted, and there is a backup of this system */
+    uint32_t hole_timeline;      /* as in struct backup_record */
+    uint32_t backed_up_timeline; /* the primary's, if its reign has a good backup; else 0 */
+    bool is_clone_source;        /* it is wanted, and there is a backup of this system */
 };
 
 void pg_backup_set(struct postgres *pg, const struct pg_backup_wish *wish);

@@ -19,6 +19,9 @@ void agent_backup_judge(struct agent *agent,
 void
 agent_backup_follow(struct agent *agent, const struct document *doc, struct document_place place);
 
+/* Starts the timer if the core's newest facts have a hole in the archive. */
+void agent_backup_on_facts(struct agent *agent);
+
 /* Lists the backups, or asks for a job. */
 void agent_backup_on_request(struct agent *agent,
                              const struct http_request *request,

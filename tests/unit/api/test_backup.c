@@ -193,6 +193,30 @@ an_inherited_hole_is_followed_by_one_backup(void **state)
 }
 
 static void
+a_hole_stays_on_record_until_the_primary_that_has_its_mark_loses_it(void **state)
+{
+    const struct {
+        uint32_t timeline;
+        bool has_read_marks;
+        bool has_hole;
+        int64_t recorded;
+    } STEPS[] = {{2, true, true, 2},
+                 {2, false, false, 2}, /* a restart */
+                 {3, true, false, 2},  /* the next primary, before it has made its mark */
+                 {3, true, true, 3},
+                 {3, true, false, 0}};
+
+    (void)state;
+    for (size_t i = 0; i < HA_COUNT_OF(STEPS); i++) {
+        core.state.timeline = STEPS[i].timeline;
+        core.pg.unarchived.lsn = STEPS[i].has_read_marks;
+        core.pg.has_archive_hole = STEPS[i].has_hole;
+        (void)lead(4 * HOUR_S);
+        assert_int_equal(record.hole_timeline, STEPS[i].recorded);
+    }
+}
+
+static void
 another_system_or_repository_begins_with_a_full_backup(void **state)
 {
     (void)state;
@@ -281,6 +305,8 @@ main(void)
                                after_first_backup),
         cmocka_unit_test_setup(a_difference_that_lasts_stops_no_backup, after_first_backup),
         cmocka_unit_test_setup(an_inherited_hole_is_followed_by_one_backup, after_first_backup),
+        cmocka_unit_test_setup(a_hole_stays_on_record_until_the_primary_that_has_its_mark_loses_it,
+                               after_first_backup),
         cmocka_unit_test_setup(each_night_has_one_backup_and_each_week_a_full_one,
                                after_first_backup),
         cmocka_unit_test_setup(a_job_moves_only_with_its_runner_or_its_reign, after_first_backup),
