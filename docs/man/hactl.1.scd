@@ -409,7 +409,8 @@ example in a script, *hactl* does not ask.
 	If you run two clusters at different sites, the `hactl demote-cluster` command turns the
 	active cluster into a standby cluster. The cluster stops accepting writes and replicates
 	from the other site. The command then prints the `hactl promote-cluster` command to run at
-	the other site, so that it takes over without data loss.
+	the other site, so that it takes over without data loss. If some WAL has not reached the
+	backups, the command exits with code 1, and shows how to cancel or to continue.
 
 	If the other site already has a primary, `hactl demote-cluster` needs `*--force*`. This
 	cluster then discards the commits that the other site's primary does not have.

@@ -129,6 +129,11 @@ follow(struct story *y, const struct state *s)
 {
     struct sim_pg *there = &y->other->pg;
 
+    for (struct sim_node *n = y->sim->nodes; n < y->sim->nodes + y->sim->n; n++) {
+        if (is_awake(n) && n->core.rule == RULE_SITE_WENT_BACK) {
+            type(y, n, REQUEST_DEMOTE, true);
+        }
+    }
     if (there->run != PG_RUN_UP) {
         there->run = happens(y, 1) && sim_below(y->sim, 30) != 0 ? PG_RUN_STOPPED : PG_RUN_UP;
     } else if (happens(y, 80)) {

@@ -6,7 +6,6 @@
 #include "agent/core/view/effects.h"
 
 #define SEEN_MS 30000 /* more than the longest pause between two rounds of questions, and a round */
-#define REWIND_BYTES_MAX (1U << 20) /* of its WAL that a standby cluster gives up unasked */
 
 const struct site_facts *
 site_seen(const struct core *core)
@@ -37,16 +36,31 @@ parting_lsn(const struct state *s, const struct site_history *h)
     return 0;
 }
 
-/* A restore there looks like a failover, but the data here may be the only copy of what it lacks.
+/* The server may be on a timeline that is not recorded yet, if its upstream was promoted. The torn
+ * record with which a crashed primary's WAL often ends has no commit. */
+static bool
+has_wal_outside(const struct core *core, const struct site_history *h)
+{
+    const struct pg_facts *pg = &core->pg;
+    const uint32_t at = site_history_find(h, rejoin_timeline(&core->state, pg), pg->lineage);
+    const uint64_t own =
+        pg->run == PG_RUN_UP && pg->is_replay_at_end ? pg->replay_lsn : rejoin_lsn(pg);
+
+    if (at == h->n) {
+        return own > parting_lsn(&core->state, h);
+    }
+    return at + 1 < h->n && own > h->at[at + 1].fork_lsn;
+}
+
+/* After a failover or a restore there, the data here may be the only copy of what that site lacks.
  * Without a record, the data must be of a timeline in that history. */
 static bool
-gives_up_too_much(const struct core *core, const struct site_history *h)
+gives_up_data(const struct core *core, const struct site_history *h)
 {
-    const uint64_t own = rejoin_lsn(&core->pg);
     bool is_ancestor = core->pg.sysid == 0;
 
     if (core->state.sysid != 0) {
-        return own > REWIND_BYTES_MAX && own - REWIND_BYTES_MAX > parting_lsn(&core->state, h);
+        return has_wal_outside(core, h);
     }
     for (uint32_t i = 0; i < h->n; i++) {
         is_ancestor = is_ancestor || h->at[i].lineage == core->pg.lineage;
@@ -64,7 +78,7 @@ site_verdict_of(const struct core *core, const struct site_facts *seen)
         return SITE_FOREIGN;
     }
     return verdict == SITE_NEWS && seen->address[0] != 0 && !core->state.site.is_forced &&
-                   gives_up_too_much(core, &seen->history)
+                   gives_up_data(core, &seen->history)
                ? SITE_OLDER
                : verdict;
 }

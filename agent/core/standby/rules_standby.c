@@ -415,6 +415,8 @@ follow(struct core *core, struct effect_list *fx)
     if (torn_has_diverged(core)) {
         if (from != NULL && core->survey.obstacle[0] != 0) {
             survey_explain_obstacle(core, fx);
+        } else if (from == NULL && core_is_standby_leader(core) && core->config.has_other_site) {
+            site_explain(core, fx); /* it may wait for an operator's consent */
         } else {
             core_explain(core, fx, RULE_NO_SOURCE, "a primary", DIVERGED);
         }

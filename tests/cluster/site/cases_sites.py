@@ -14,7 +14,7 @@ from advice import follow
 from bouncers import READ_PORT
 from gateways import GatewayLab
 from harness import check, only_full, scenario, wait_for
-from sites import (LOSS, Sites, hactl, mark, marks, on, reason, switch,
+from sites import (LOSS, Sites, hactl, mark, marks, on, reason, rules, switch,
                    takes_no_writes, wait_following, wait_rule)
 
 REWOUND = "ev=postgres_done rewind"
@@ -94,6 +94,42 @@ def sites_change_roles(run):
         check(sorted(marks(n)) == ["first", "fourth", "second", "third"], f"{n.name}: {marks(n)}")
 
 
+@scenario
+def a_demotion_that_leaves_wal_unarchived_fails_and_can_be_canceled(run):
+    archive = repository_of(run)
+    s, primary, _ = following(run, 1, 1, POSTGRESQL_CONF=(
+        f"archive_mode=on|archive_command=cp %p {archive}/%f"))
+    os.chmod(archive, 0)
+    mark(primary, "last")
+    last = primary.sql("SELECT pg_walfile_name(pg_switch_wal())")
+    said = hactl(s.a, "demote-cluster", status=1)
+    takes_no_writes(s.a)
+    check("promote-cluster --after" in said, f"no command accepts the gap: {said}")
+    os.chmod(archive, 0o755)
+    hactl(s.a, *re.search(r"hactl (promote-cluster --force .*)", said)[1].split())
+    wait_for(f"{last} to be archived", lambda: os.path.exists(f"{archive}/{last}"))
+    wait_following(s.b, primary)
+    check("last" in marks(switch(s.a, s.b)), "a write is lost")
+
+
+@scenario
+def a_commit_that_only_the_second_site_has_is_discarded_only_by_force(run):
+    s, primary, leader = following(run, 3, 1, HA_SYNC="off")
+    clusters.wait_settled(s.a)
+    senders = primary.sql("SELECT string_agg(pid::text, ' ') FROM pg_stat_replication"
+                          f" WHERE client_addr <> '{leader.ip}'")
+    primary.sql(f"COPY (SELECT WHERE false) TO PROGRAM 'kill -STOP {senders}'")
+    mark(primary, "only", leader)
+    primary.power_off()
+    successor = s.a.wait_successor(primary)
+    check("only" not in marks(successor), "the failover has lost nothing")
+    wait_rule(s.b, 781, 30)
+    check("only" in marks(leader) and rewinds(s.b) == 0, "a commit was undone without --force")
+    hactl(s.b, "demote-cluster", "--force")
+    wait_following(s.b, successor)
+    mark(successor, "second", leader)
+
+
 @only_full
 def failovers_at_both_sites(run):
     """A standby cluster follows the other's failover, and replaces its leader; with HA_SYNC."""
@@ -105,6 +141,10 @@ def failovers_at_both_sites(run):
     writers = run.writers(s.a, threads=2)
     primary.power_off()
     successor = s.a.wait_successor(primary)
+    wait_for("the leader to see it", lambda: rules(s.b)[leader] == 781 or
+             leader.status()["site"]["timeline"] > 1, 90, every=0.3)
+    if rules(s.b)[leader] == 781:  # it has received a commit that no standby has confirmed
+        hactl(s.b, "demote-cluster", "--force")
     wait_following(s.b, successor)
     wait_for("readiness", lambda: s.b.hactl("status").returncode == 0, every=0.5)
     leader.power_off()
@@ -255,11 +295,13 @@ def archived(repository, node, name):
 
 
 def demote(lab, repository):
-    """It warns if, and only if, the archive lacks the last write. -> what it has printed"""
+    """It fails if, and only if, the archive lacks the last write. -> what it has printed"""
     primary = lab.wait_primary()
     mark(primary, "last")
     last = primary.sql("SELECT pg_walfile_name(pg_current_wal_insert_lsn())")
-    said = hactl(lab, "demote-cluster")
+    done = lab.hactl("demote-cluster", "--timeout", "120", seconds=240)
+    said = done.stdout + done.stderr
+    check(done.returncode == ("was not archived" in said), f"{done.returncode}: {said}")
     check(archived(repository, primary, last) or
           "was not archived" in said and "ev=archive_hole" in primary.log_text(),
           f"{last} is not archived, and nobody says so: {said}")

@@ -85,21 +85,31 @@ is_demoted(const json_t *best, int64_t changes, char done[SITE_DONE_MAX])
     return true;
 }
 
-/* Only the agent of the last primary knows it. */
-static void
-warn_of_archive(const struct answers *answers, FILE *to)
+/* Only the agent of the last primary knows it. That member keeps the WAL until it follows a primary
+ * at the other site, so the operator still has the choice. */
+static bool
+is_wal_left(struct change *ch, const struct answers *answers)
 {
     for (size_t i = 0; i < answers->n; i++) {
-        const char *lsn = picture_text(answers->at[i].json, "site.unarchived_lsn");
+        const json_t *page = answers->at[i].json;
 
-        if (lsn[0] != 0) {
-            named_fprintf(to,
-                          "hactl: warning: this cluster's WAL from %s onward was not archived. Its "
-                          "last writes cannot be restored from a backup until the other site has "
-                          "taken a new backup\n",
-                          lsn);
+        if (picture_text(page, "site.unarchived_lsn")[0] != 0) {
+            change_note(ch,
+                        "this cluster accepts no more writes, but its WAL from %s onward was not "
+                        "archived. If the other site takes over now, you can never restore to a "
+                        "time between that position and the other site's first backup.\n"
+                        "To keep that WAL, repair the archive, and cancel the switchover here:\n"
+                        "hactl promote-cluster --force --candidate %s\n"
+                        "To accept the gap in the backups instead, run at the other site:\n"
+                        "hactl promote-cluster --after %s:%s",
+                        picture_text(page, "site.unarchived_lsn"),
+                        picture_text(page, "agent.address"),
+                        picture_number(page, "site.timeline"),
+                        picture_text(page, "site.last_lsn"));
+            return true;
         }
     }
+    return false;
 }
 
 /* What was forced is no switchover: the other site is the primary already. */
@@ -107,6 +117,7 @@ static enum exit_status
 wait_demoted(struct change *ch, int64_t changes, char done[SITE_DONE_MAX])
 {
     struct polling polling = {.change = ch, .every_ms = AGAIN_MS};
+    const bool is_forced = ch->context->options.is_forced;
     bool is_done = false;
 
     do {
@@ -114,20 +125,18 @@ wait_demoted(struct change *ch, int64_t changes, char done[SITE_DONE_MAX])
 
         if (best != NULL) {
             is_done = is_demoted(best, changes, done);
-            if (is_done) {
-                warn_of_archive(&polling.answers, ch->context->err);
-            }
             picture_reason(&polling.answers, best, ch->text, sizeof ch->text);
+            ch->has_ended = is_done && !is_forced && is_wal_left(ch, &polling.answers);
         }
     } while (!is_done && polling_again(&polling));
     polling_end(&polling);
-    if (is_done && ch->context->options.is_forced) {
+    if (is_done && is_forced) {
         (void)snprintf(done,
                        SITE_DONE_MAX,
                        "demoted: this cluster accepts no more writes, and discards the commits "
                        "that the other site's primary does not have");
     }
-    return is_done ? EXIT_YES : EXIT_NO;
+    return is_done && !ch->has_ended ? EXIT_YES : EXIT_NO;
 }
 
 enum exit_status

@@ -13,6 +13,7 @@
 #include <cmocka.h>
 
 #include "agent/core/io/rules.h"
+#include "agent/core/site/site.h"
 #include "base/level.h"
 #include "tests/lib/corelab.h"
 #include "tests/unit/cluster_state.h"
@@ -429,7 +430,7 @@ a_restore_at_the_other_site_takes_no_data_unasked(void **unused)
 
     (void)unused;
     begin_following();
-    postgres_other_write(other, 8 << 20);
+    postgres_other_write(other, 0x100);
     run(5000);
     lsn = holder()->pg.lsn;
     postgres_other_promote(other, 1, true);
@@ -439,6 +440,30 @@ a_restore_at_the_other_site_takes_no_data_unasked(void **unused)
     assert_int_equal(type(REQUEST_DEMOTE, true, 0), HA_OK);
     run(60000);
     assert_int_equal(holder()->core.rule, RULE_SITE_FOLLOWS);
+}
+
+static void
+wal_beyond_the_fork_needs_no_consent_if_nothing_is_undone(void **unused)
+{
+    static struct core core;
+    struct site_facts seen = {.address = OTHER_ADDRESS, .is_primary = true};
+
+    (void)unused;
+    begin_following();
+    core = holder()->core;
+    postgres_other_promote(other, 1, false);
+    postgres_history(other, &seen.history);
+    core.pg.replay_lsn = seen.history.at[1].fork_lsn;
+    core.pg.lsn = core.pg.replay_lsn + 100;
+    core.pg.is_replay_at_end = false;
+    assert_int_equal(site_verdict_of(&core, &seen), SITE_OLDER);
+    core.pg.is_replay_at_end = true; /* so the rest is a torn record */
+    assert_int_equal(site_verdict_of(&core, &seen), SITE_NEWS);
+    core.pg.replay_lsn = core.pg.lsn;
+    assert_int_equal(site_verdict_of(&core, &seen), SITE_OLDER);
+    core.pg.timeline = seen.history.at[1].timeline; /* it has streamed through the promotion */
+    core.pg.lineage = seen.history.at[1].lineage;
+    assert_int_equal(site_verdict_of(&core, &seen), SITE_NEWS);
 }
 
 int
@@ -458,6 +483,7 @@ main(void)
         cmocka_unit_test(a_primarys_data_are_not_replaced_for_an_environment),
         cmocka_unit_test(a_site_that_is_not_followed_is_explained),
         cmocka_unit_test(a_restore_at_the_other_site_takes_no_data_unasked),
+        cmocka_unit_test(wal_beyond_the_fork_needs_no_consent_if_nothing_is_undone),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
