@@ -53,7 +53,7 @@ def reinstalled_machines_wait_while_the_repository_has_their_cluster(run):
 
 @scenario
 def only_an_unreadable_repository_delays_the_first_start(run):
-    lab = run.backed_up(nodes=1, start=False, STACK="", HA_BACKUP=f"{run.repository}/not/created")
+    lab = run.backed_up(nodes=1, start=False, HA_BACKUP=f"{run.repository}/not/created")
     n1 = lab.nodes[0]
     os.chmod(run.repository, 0)
     n1.start()
@@ -67,7 +67,7 @@ def only_an_unreadable_repository_delays_the_first_start(run):
     shutil.rmtree(f"{n1.dir}/data/state")  # its data directory is adopted
     n1.start()
     clusters.wait_settled(lab)
-    reinstall(lab, [n1], STACK="other")  # backups without a name could be this cluster's
+    reinstall(lab, [n1])
     wait_rule(n1, HAS_EARLIER)
     reinstall(lab, [n1], HA_BACKUP=directory(f"{run.dir}/empty"))
     run.wait_first_backup()

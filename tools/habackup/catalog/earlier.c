@@ -12,7 +12,6 @@
 #include "tools/habackup/backup/repository.h"
 
 #define ID_DIGITS 16
-#define USUAL_NAME "hawser" /* the default of STACK */
 
 static struct catalog catalog;
 static struct catalog_name latest;
@@ -29,7 +28,6 @@ begins_with_id(const char *text)
 static int
 judge_cluster(const struct task *task, const char *cluster, struct err *err)
 {
-    const char *name = task->stack[0] != '\0' ? task->stack : USUAL_NAME;
     struct task one = *task;
 
     one.cluster = cluster;
@@ -43,7 +41,8 @@ judge_cluster(const struct task *task, const char *cluster, struct err *err)
     }
     const int64_t stop_s = catalog.backups[catalog.n_backups - 1].stop_s;
 
-    if ((catalog.stack[0] == '\0' || strcmp(catalog.stack, name) == 0) && stop_s > latest_s) {
+    if ((catalog.stack[0] == '\0' || strcmp(catalog.stack, task->stack) == 0) &&
+        stop_s > latest_s) {
         (void)snprintf(latest.text, sizeof latest.text, "%s", cluster);
         latest_s = stop_s;
     }
