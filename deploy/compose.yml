@@ -29,15 +29,15 @@ x-database: &database
     PGDATA: ${PGDATA:-/var/lib/postgresql/data}
     # Three members share this machine (docs/guide/sizing.md).
     POSTGRESQL_CONF: hawser.machine_percent=25|${POSTGRESQL_CONF:-}
-    HA_FAILOVER: ${HA_FAILOVER:-auto}
+    HA_FAILOVER: ${HA_FAILOVER:-}
     HA_SYNC: ${HA_SYNC:-}
     HA_SHORT_LEASE_MS: ${HA_SHORT_LEASE_MS:-}
     HA_STATEMENT_RESERVE: ${HA_STATEMENT_RESERVE:-}
     POSTGRESQL_QUERY_STATISTICS: ${POSTGRESQL_QUERY_STATISTICS:-}
     HA_DIVERGED: ${HA_DIVERGED:-}
     HA_FAILOVER_SLOTS: ${HA_FAILOVER_SLOTS:-}
-    HA_STANDBY_READS: ${HA_STANDBY_READS:-fresh}
-    HA_LEASE_MS: ${HA_LEASE_MS:-2000}
+    HA_STANDBY_READS: ${HA_STANDBY_READS:-}
+    HA_LEASE_MS: ${HA_LEASE_MS:-}
     HACTL_TZ: ${HACTL_TZ:-}
     PGPOOL_HOSTS: 10.74.20.20
     HA_CLUSTER_FILE: /var/lib/hawser-cluster/id
@@ -47,12 +47,6 @@ x-database: &database
     HA_OBSERVER_SECRET_FILE: /run/secrets/observer_secret
     HA_OPERATOR_SECRET_FILE: /run/secrets/operator_secret
     HA_BREAKGLASS_SECRET_FILE: /run/secrets/breakglass_secret
-  # The starting settings are stored in the secrets' volume. A volume from before 0.4.0 has none, so its
-  # behaviour does not change.
-  command:
-    - sh
-    - -ec
-    - '[ ! -e /run/secrets/starting ] || . /run/secrets/starting; HA_SYNC=$${HA_SYNC:-on} exec /usr/sbin/haagent'
   cap_add: [CHOWN, DAC_OVERRIDE, FOWNER, IPC_LOCK, KILL, SETGID, SETUID, SYS_NICE]
   shm_size: 1g
   tmpfs: ["/run/hawser:size=16m", "/run/postgresql:size=1m", "/tmp:size=256m"]
@@ -75,17 +69,6 @@ services:
       - |
         umask 377
         cd /secrets
-        if [ ! -s superadmin_pass ]; then
-            rm -f starting /gateway/starting
-            printf '%s\n' 'export HA_SYNC=$${HA_SYNC:-quorum}' \
-                'export HA_STATEMENT_RESERVE=$${HA_STATEMENT_RESERVE:-auto}' \
-                'export HA_DIVERGED=$${HA_DIVERGED:-acknowledged}' \
-                'export HA_FAILOVER_SLOTS=$${HA_FAILOVER_SLOTS:-all}' \
-                'export POSTGRESQL_QUERY_STATISTICS=$${POSTGRESQL_QUERY_STATISTICS:-on}' \
-                '[ "$$PGBACKREST_REPO1_RETENTION_FULL" ] || export HA_BACKUP_KEEP=$${HA_BACKUP_KEEP:-7d}' >starting
-            echo 'export PGPOOL_SCRAM=$${PGPOOL_SCRAM:-all}' >/gateway/starting
-            sync starting /gateway/starting
-        fi
         for name in superadmin_pass replication_pass ha_secret observer_secret operator_secret \
             breakglass_secret pooler_secret pcp_pass; do
             [ -s $$name ] && continue
@@ -124,10 +107,7 @@ services:
     environment:
       <<: *members
       HA_GATEWAY_NAMES: pgpool,localhost
-      PGPOOL_READ_PORT: 9998
-      HA_GATEWAY_LOGINS: strict
-      PGPOOL_SCRAM: ${PGPOOL_SCRAM:-}
-    command: [sh, -ec, '[ ! -e /run/secrets/starting ] || . /run/secrets/starting; exec /usr/sbin/hapool']
+      PGPOOL_READ_PORT: 9998 # inside the container
     cap_add: [CHOWN, DAC_OVERRIDE, KILL, SETGID, SETUID]
     networks: {members: {ipv4_address: 10.74.20.20}}
     volumes: ["gateway-secrets:/run/secrets:ro"]

@@ -1,5 +1,5 @@
 # Closes Hawser's ports to all hosts except the Swarm's nodes and the allowed networks: docs/guide/firewall.md.
-# deploy/hawser adds this file with HAWSER_FIREWALL=on, and computes the lists of ports and nodes.
+# deploy/hawser adds this file unless HAWSER_FIREWALL=off, and computes the lists of ports and nodes.
 version: "3.8"
 
 services:
@@ -32,11 +32,9 @@ services:
 
   # The agents read the service's report, and need no additional capability for that.
   database:
-    environment: {HAWSER_FIREWALL: "on"}
     volumes:
       - firewall:/run/hawser-firewall:ro
   witness:
-    environment: {HAWSER_FIREWALL: "on"}
     volumes:
       - firewall:/run/hawser-firewall:ro
 

@@ -21,8 +21,8 @@ services:
       MY_NODE_HOSTNAME: "{{.Node.Hostname}}"
       PORT_DATABASE: ${PORT_DATABASE:-5432}
       HA_FAILOVER: ${HA_FAILOVER:-}
-      HA_LEASE_MS: ${HA_LEASE_MS:-2000}
-      HA_MAX_LAG: ${HA_MAX_LAG:-16MB}
+      HA_LEASE_MS: ${HA_LEASE_MS:-}
+      HA_MAX_LAG: ${HA_MAX_LAG:-}
       HA_BOOT_GRACE_MS: ${HA_BOOT_GRACE_MS:-}
       HA_LEVEL_PAUSE_MS: ${HA_LEVEL_PAUSE_MS:-}
       HA_SYNC: ${HA_SYNC:-}
@@ -39,8 +39,8 @@ services:
       HA_HTTP_NETWORKS: ${HA_HTTP_NETWORKS:-}
       HA_HTTP_OBSERVERS: ${HA_HTTP_OBSERVERS:-}
       HA_HTTP_OPERATORS: ${HA_HTTP_OPERATORS:-}
-      HA_LOG_LEVEL: ${HA_LOG_LEVEL:-info}
-      HA_LOG_FORMAT: ${HA_LOG_FORMAT:-plain}
+      HA_LOG_LEVEL: ${HA_LOG_LEVEL:-}
+      HA_LOG_FORMAT: ${HA_LOG_FORMAT:-}
       HACTL_TZ: ${HACTL_TZ:-}
       HAWSER_COMMAND: ${HAWSER_COMMAND:-}
     # Only root may read these secrets, so that SQL cannot read them. Docker's default is 0444.

@@ -75,20 +75,18 @@ find_mounts() {
 }
 services_of_mounts() { cut -d ' ' -f 1 <<<"$1" | sort -u | xargs; }
 
-# $1: a service; $2: the mounts; $3, $4: the secrets that it gets for the URL and the password, or nothing.
+# $1: a service; $2: the mounts; $3, $4: the secrets that it gets for the URL and the password.
 replace_mounts() {
     local service secret how new options=()
     while read -r service secret how; do
         [ "$service" = "$1" ] || continue
-        new=${3:-}
-        [ -n "$(label_of_secret "$secret" hawser.url.of)" ] || new=${4:-}
-        options+=(--secret-rm "$secret" ${new:+--secret-add "source=$new,$how"})
+        new=$3
+        [ -n "$(label_of_secret "$secret" hawser.url.of)" ] || new=$4
+        options+=(--secret-rm "$secret" --secret-add "source=$new,$how")
     done <<<"$2"
-    [ ${#options[@]} -gt 0 ] || return 0
     docker service update --detach --no-resolve-image "${options[@]}" "$1" >/dev/null ||
         die "Docker could not update the service $1. Run this command again"
-    say "the service $1 is restarting${3:+ with the new password}"
-    [ "$1" != "${STACK}_pgpool" ] || wait_updated pgpool running
+    say "the service $1 is restarting with the new password"
 }
 
 # The primary's agent would set that password again.
@@ -116,7 +114,7 @@ renew_password() {
         has=$(docker service ps --format '{{.CurrentState}}' "$name")
         [[ $has != *Complete* || $has = *Running* || -n ${option[force]} ]] ||
             die "the service $name has already completed, and Swarm would run it again if its secrets changed." \
-                "Nothing was changed. Remove that service, or add --force if it may run again"
+                "Nothing was changed. Remove that service. If it may run again, run: $(again --force)"
     done
     doing "changing the password (if this is interrupted, run the command again)"
     choose_password
@@ -125,10 +123,8 @@ renew_password() {
         create_secret_of "$name" "$@" "${copy[$name]}"
     done
     as_superuser "ALTER ROLE \"$1\" PASSWORD '$app_verifier'" >/dev/null
-    # A gateway that keeps a copy must have the new one before the application restarts.
-    replace_mounts "${STACK}_pgpool" "$mounts" "${copy[url]}" "${copy[password]}"
     for name in $(services_of_mounts "$mounts"); do
-        [ "$name" = "${STACK}_pgpool" ] || replace_mounts "$name" "$mounts" "${copy[url]}" "${copy[password]}"
+        replace_mounts "$name" "$mounts" "${copy[url]}" "${copy[password]}"
     done
     for name in $old; do
         remove secret "$name" ||
@@ -143,8 +139,6 @@ renew_password() {
 remove_app_secrets() {
     local all mounts name
     all=$(secrets_of_app "$1")
-    mounts=$(find_mounts "$all")
-    replace_mounts "${STACK}_pgpool" "$mounts"
     mounts=$(find_mounts "$all")
     if grep -q "^${STACK}_database " <<<"$mounts"; then
         warn "the application's secrets were not removed, because ROLE_SECRETS lists one of them. Remove it from" \

@@ -72,9 +72,6 @@ alter_app() {
 }
 check_app_options() { alter_app "$1" --dry-run >/dev/null; }
 
-# Gives the gateways their copies of the passwords.
-admit_apps() { decide admit_apps; }
-
 # $1: the role; $2: the network; $3: the port.
 print_app() {
     doing ''

@@ -73,7 +73,7 @@ read_for_hactl() {
 }
 
 # Fills `option` and `arguments`. For a verb of hactl, option[command] stays empty, and `of_hactl` has the words.
-# shellcheck disable=SC2034 # migration.sh reads `command_line`
+# shellcheck disable=SC2034 # consent.sh reads `command_line`
 read_command_line() {
     local command='' given=() name n_words=0
     command_line=("$@")

@@ -34,26 +34,36 @@ show_choice_of_clusters() {
 
 # ---- lost volumes ----
 
-# $1: the databases' image; $2: the cluster that is replaced; $3: "ask", or nothing.
-offer_backups() {
-    local answer rows='' found="The repository $HA_BACKUP could not be read, but it may have backups of that cluster."
-    if read_clusters "$1" "$HA_BACKUP"; then
-        rows=$(grep -E "^  (CLUSTER|$2) " <<<"$clusters")
-        if [[ $rows != *"$2"* ]]; then
-            warn "the repository $HA_BACKUP has no backup of the previous cluster $2"
-            return
-        fi
-        found="The repository $HA_BACKUP has backups of that cluster:"$'\n'$rows
+# Ends a deployment onto empty volumes if this stack has had a cluster, unless the owner asks for a new one.
+# $1: the databases' image, if there are backups; $2: the cluster that the Swarm remembers; $3: the volume.
+# The agents check a repository that cannot be read now, and wait meanwhile.
+look_for_earlier_cluster() {
+    local id=$2 rows found="It has no backups, because HA_BACKUP is not set." restore=''
+    if [ -n "$1" ] && read_clusters "$1" "$HA_BACKUP"; then
+        rows=$(awk -v id="$2" -v stack="$STACK" '$1 == id "" || (id == "" && ($2 == stack "" || $2 == "-"))' \
+            <<<"$clusters") # backups before 0.6.0 have no name, so they may be of this stack
+        [ -n "$id" ] || id=$(sort -k 4 <<<"$rows" | awk 'END {print $1}') # its backups end last
+        found="The repository $HA_BACKUP has no backup of it."
+        [ -z "$rows" ] || restore=1 found="Its backups in $HA_BACKUP:"$'\n'${clusters%%$'\n'*}$'\n'$rows
+    elif [ -n "$1" ]; then
+        restore=1 found="The repository $HA_BACKUP could not be read, but it may have backups of that cluster."
     fi
+    [ -n "$id" ] || return 0
+    [ -z "$restore" ] || found+=$'\n'"To get that data back, run: $(me restore --cluster "$id" --latest)"
     doing ''
-    say "WARNING: this deployment creates a new cluster, and does NOT restore the data of the previous cluster $2." \
-        "$found"$'\n'"To get that data back, run: $(me restore --cluster "$2" --latest)" >&2
-    [ -n "$3" ] || return 0
-    answer=$(ask_briefly "Create an empty cluster? Without an answer, the deployment continues in" \
-        "$ANSWER_SECONDS s. [y/N]") || return 0
-    # The check of the volumes has created them, so a plain deployment would now wait for the previous cluster.
-    [[ $answer = [yY]* ]] || die "aborted; nothing was deployed. If you want an empty cluster after all, run:" \
-        "$(me deploy --new-cluster)"
+    [ -n "${option[new_cluster]}" ] ||
+        die "the stack $STACK has had the cluster $id, but the volume $3 is empty on every node, so nothing was" \
+            "deployed. If only a disk is not mounted, mount it, and run this command again. $found"$'\n'"To create" \
+            "a new, empty cluster instead, run: $(again --new-cluster)"
+    say "WARNING: this deployment creates a new cluster, and does NOT restore the data of the previous cluster $id." \
+        "$found" >&2
+}
+
+# Empty agents wait while an earlier cluster might exist. The caller has the owner's consent to go ahead, and repeats
+# this until there is a cluster. Members that are still starting must not be left out.
+allow_new_cluster() {
+    ! see_tasks || [ -n "${swarm[starts.${STACK}_database]:-}" ] ||
+        as_operator create-cluster --force --timeout 20 >/dev/null 2>&1 || true
 }
 
 # ---- a copy under another stack name ----

@@ -79,7 +79,7 @@ declare -A USAGE=(
     [completion]='bash|zsh'
 )
 declare -A OPTIONS=(
-    [init]='--backup --backup-key --s3-endpoint --s3-region --encrypt --notify --failover --registry --gateway --ssh-user --env --firewall'
+    [init]='--backup --backup-key --s3-endpoint --s3-region --encrypt --notify --failover --registry --gateway --ssh-user --env --firewall --save'
     [deploy]='--wait --force --gateway --witness --replace --new-cluster --new-collations --resolve-image --env --env-py'
     [check]='--print --gateway --witness --replace --new-cluster --new-collations --resolve-image --env --env-py'
     [update]='--force --gateway --new-collations --ssh-user --env --env-py'
@@ -108,7 +108,7 @@ declare -A OPTIONS=(
     [declare]='--env --env-py'
     [restore]='--from --time --lsn --latest --cluster --timeline --as-of --force --gateway --witness --ssh-user --env --env-py'
     [rotate]='--from --step --undo --force --gateway --env --env-py'
-    [encrypt-backups]='--force --gateway --ssh-user --env'
+    [encrypt-backups]='--save --force --gateway --ssh-user --env'
     [upgrade]='--check --hold --mode --one-copy --undo --finish --force --new-collations --ssh-user --env --env-py'
     [hactl]=''
     [help]=''
@@ -185,6 +185,7 @@ declare -A VALUE_OF=(
     [--s3-endpoint]=HOST
     [--s3-region]=NAME
     [--encrypt]='on|off'
+    [--save]=FILE
     [--notify]=URL
     [--failover]='auto|declared'
     [--firewall]='on|off'
@@ -229,6 +230,7 @@ declare -A FIELD_OF=(
     [--s3-endpoint]=s3_endpoint
     [--s3-region]=s3_region
     [--encrypt]=encrypt
+    [--save]=save
     [--notify]=notify
     [--failover]=failover
     [--firewall]=firewall
@@ -278,6 +280,7 @@ FIELDS=(
     s3_endpoint
     s3_region
     encrypt
+    save
     notify
     failover
     firewall
@@ -307,6 +310,7 @@ FIELDS=(
     restore_to
     program
     options
+    typed
     options_of_distribute
     env_directory
     zone

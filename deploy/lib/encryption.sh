@@ -5,7 +5,10 @@
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
 # Prints the passphrase's entry in HAWSER_SECRETS, or the passphrase if the file itself has it.
-passphrase_source() { setting HAWSER_SECRETS | grep -oE "\b$PASSPHRASE=[^, ]+" || setting "$PASSPHRASE"; }
+# shellcheck disable=SC2154 # reader.sh fills `value_in_file`
+passphrase_source() {
+    setting HAWSER_SECRETS | grep -oE "\b$PASSPHRASE=[^, ]+" || echo "${value_in_file[$PASSPHRASE]:-}"
+}
 encryption_state() { if [[ -n $(setting HA_BACKUP) && -n $(passphrase_source) ]]; then echo on; else echo off; fi; }
 
 warn_of_passphrase() {
@@ -13,11 +16,22 @@ warn_of_passphrase() {
         "CANNOT be restored. Run this command, and keep the file off these machines: $(me save FILE)"
 }
 
+# A passphrase that exists only in the Swarm is lost together with the machines, and nobody reads a script's advice to
+# save it. $1: one more way to go ahead.
+demand_place_for_passphrase() {
+    [ -n "${option[save]}$(passphrase_source)$(setting "$PASSPHRASE")" ] || has_terminal ||
+        die "the backups will be encrypted, and cannot be restored without their passphrase, so it must be kept off" \
+            "these machines. Nothing was changed."$'\n'"To create a passphrase and write it into a recovery file," \
+            "run: $(again --save FILE)"$'\n'"To use your own passphrase, run: $PASSPHRASE=\"\$(cat FILE)\"" \
+            "$(again)${1:+$'\n'$1}"
+}
+
 # The secret is created with the other wanted ones.
 put_passphrase() {
     read_files "$draft"
     read_values
-    [ -n "$(passphrase_source)" ] || put_repository_secrets CIPHER_PASS "$(random_text)"
+    [ -n "$(passphrase_source)" ] || put_repository_secrets CIPHER_PASS "$(setting "$PASSPHRASE" "$(random_text)")"
+    sed -i -E '/^\s*(export\s+)?HA_BACKUP_ENCRYPTION\s*=\W*off/Id' "$draft"
     replace_line "$CIPHER_TYPE" aes-256-cbc
 }
 
@@ -25,31 +39,35 @@ put_passphrase() {
 
 is_remote() { [[ ${option[backup]} = @(s3|sftp)://* ]]; }
 
-# A script that was written for an earlier release does not know that it must save a passphrase.
-put_encryption() {
-    read_files "$draft"
-    read_values
-    if [[ ${option[encrypt]} = on && ${option[backup]} = none ]]; then
+# Before init creates anything.
+choose_encryption() {
+    local wanted=${option[encrypt]:-$(setting HA_BACKUP_ENCRYPTION)}
+    if [[ $wanted = on && ${option[backup]} = none ]]; then
         die "--encrypt on: there are no backups to encrypt, because of --backup none"
-    elif [[ ${option[encrypt]} = off && $(encryption_state) = on ]]; then
+    elif [[ $wanted = off && -n $(passphrase_source) ]]; then
         die "--encrypt off: ${option[env_file]} sets $PASSPHRASE. Remove either that setting or this option"
-    elif [[ -z ${option[encrypt]} && -t 0 && -t 2 && -z $(setting "$CIPHER_TYPE") ]] && is_remote; then
-        option[encrypt]=on
+    elif [ -z "$wanted" ] && is_remote; then
+        wanted=on
     fi
-    [ "${option[encrypt]}" != on ] || put_passphrase
+    option[encrypt]=$wanted
+    [ -z "${option[save]}" ] || refuse_existing_file "${option[save]}"
+    [ "$wanted" != on ] ||
+        demand_place_for_passphrase "To store the backups without encryption, run: $(again --encrypt off)"
+}
+
+put_encryption() {
+    case ${option[encrypt]} in
+    on) put_passphrase ;;
+    off) replace_line HA_BACKUP_ENCRYPTION off ;;
+    esac
 }
 
 tell_of_encryption() {
     read_files
     read_values
-    if [ "$(encryption_state)" = on ]; then
+    [[ $(encryption_state) = off || -n ${option[save]} ]] ||
         say "the backups will be encrypted, and cannot be restored without their passphrase. After the deployment," \
             "run '$(me save FILE)', which writes the passphrase into that file. Keep the file off these machines"
-    elif [ -z "${option[encrypt]}" ] && is_remote; then
-        warn "the backups will NOT be encrypted, so anyone with access to ${option[backup]} can read all data. In a" \
-            "script, add --encrypt on, or --encrypt off to hide this note. To encrypt them after the deployment," \
-            "run: $(me encrypt-backups)"
-    fi
 }
 
 # ---- a running cluster ----
@@ -66,7 +84,7 @@ check_repository() {
     said=$(grep -av '^> ' <<<"$said") || said="the task that reads the repository did not run"
     said="the new settings cannot read the existing backups in $HA_BACKUP, so backups would stop: ${said#habackup: }"
     [ -n "${option[force]}" ] || die "$said"$'\n'"hawser: nothing was changed. To turn encryption on, undo your" \
-        "change and run: $(me encrypt-backups). To deploy these settings anyway, add --force to deploy"
+        "change and run: $(me encrypt-backups). To deploy these settings anyway, run: $(again --force)"
     warn "$said"
 }
 
@@ -124,6 +142,8 @@ encrypt_backups() {
     if [ "$(encryption_state)" = off ]; then
         [[ $HA_BACKUP != */"$ENCRYPTED_FOLDER" ]] || die "the backups in $HA_BACKUP are already encrypted, but" \
             "HAWSER_SECRETS does not list their passphrase. To find the missing entry, run: $(me deployed)"
+        [ -z "${option[save]}" ] || refuse_existing_file "${option[save]}"
+        demand_place_for_passphrase
         decide check >/dev/null
         write_encryption_into_file
     elif [[ $HA_BACKUP != */"$ENCRYPTED_FOLDER" ]]; then
@@ -132,6 +152,7 @@ encrypt_backups() {
         return
     fi
     decide deploy
+    [[ -z ${option[save]} || -e ${option[save]} ]] || decide save
     (decide distribute sends_files=1) ||
         warn "the new settings file could not be copied to all other managers. To try again, run: $(me distribute)"
     [ "${seen[site.role]:-}" = standby ] || wait_for_encrypted_backup "$before"

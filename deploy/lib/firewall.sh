@@ -25,7 +25,7 @@ share_file() {
 # list of networks.
 with_current_networks() {
     local line
-    if grep -qx HAWSER_FIREWALL=on <<<"$1" && line=$(docker service inspect "${STACK}_firewall" 2>/dev/null \
+    if ! grep -qx HAWSER_FIREWALL=off <<<"$1" && line=$(docker service inspect "${STACK}_firewall" 2>/dev/null \
         --format '{{range .Spec.TaskTemplate.ContainerSpec.Env}}{{println .}}{{end}}'); then
         grep -v '^HAWSER_FIREWALL_ALLOW=' <<<"$1"
         grep '^HAWSER_FIREWALL_ALLOW=.' <<<"$line" || true

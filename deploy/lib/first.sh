@@ -67,7 +67,7 @@ prove_first_deployment() {
     [ "${seen[declaration.sync]:-}" != on ] ||
         echo "  If the standby is down, writes continue, but new commits are stored only on the primary's disk."
     say "next, create a database for your application: $(me app add NAME)"
-    if [ "$(encryption_state)" = on ]; then
+    if [ "$(encryption_state)" = on ] && ! docker config inspect "${STACK}_saved" >/dev/null 2>&1; then
         warn_of_passphrase
     elif [ -n "${HA_BACKUP:-}" ]; then
         say "then save the secrets and settings, which the backups do not contain: $(me save FILE)"

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Part of deploy/hawser: the settings for a cluster that grows to three voting members
+# Part of deploy/hawser: the gateways' settings for a cluster that grows to three voting members
 # (tools/hadeploy/membership/growth.c).
 #
 # Copying the data can take hours. The Docker config STACK_growing exists from the owner's consent until the file has
@@ -12,12 +12,9 @@ accepts_growth=''
 forget_growth() { remove config "${STACK}_growing" 2>/dev/null || true; }
 
 offer_growth_settings() {
-    local answer
-    [[ -f ${option[env_file]} && -w ${option[env_file]} ]] || return 0
-    answer=$(ask_briefly "Do that automatically, as part of this deployment? Without an answer, the settings stay" \
-        "unchanged after $ANSWER_SECONDS s. [y/N]") || return 0
+    [[ -f ${option[env_file]} && -w ${option[env_file]} ]] && has_terminal || return 0
+    is_answered_with_yes "Do that automatically, as part of this deployment?" || { forget_growth; return 0; }
     forget_growth
-    [[ $answer = [yY]* ]] || return 0
     create_record growing yes
     accepts_growth=1
 }

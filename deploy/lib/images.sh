@@ -13,7 +13,7 @@ load_release() {
     [[ -n ${option[has_release]} && -z $is_release_loaded ]] || return 0
     doing "checking the release files"
     (cd -P "$here/.." && grep -E -e '  (hawser-.*\.tar\.gz|upgrade\.Dockerfile)$' \
-        -e '  deploy/(hawser|launcher|install-copy|starting-settings|.*\.sh)$' SHA256SUMS |
+        -e '  deploy/(hawser|launcher|install-copy|.*\.sh)$' SHA256SUMS |
         sha256sum --check --quiet) >&2 ||
         die "the release files do not match their checksums, so nothing was changed. Copy them to this machine again"
     for kind in database pgbouncer pgpool; do

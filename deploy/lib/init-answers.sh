@@ -136,7 +136,7 @@ put_sftp() {
         say "to install the key, run this in another terminal:" \
             "$(quoted ssh-copy-id -f -s -i "$made_key" -p "$port" "$account@$host")"
         doing ''
-        ! [[ -t 0 && -t 2 ]] || read -r -p "Press Enter when the key is installed. " _
+        ! has_terminal || read -r -p "Press Enter when the key is installed. " _
     fi
     key=$(read_answer_file --backup-key "${option[backup_key]}")
     (umask 077 && echo "$key" >"$scratch/key" && ssh-keygen -y -P '' -f "$scratch/key") >/dev/null 2>&1 ||

@@ -8,18 +8,8 @@
 
 draft='' # the file, until all is tried
 # The lines in force of the shipped hawser.env. All others there are the user's, and stay.
-SHIPPED_LINES='STACK=hawser
-PRIMARY_IP=192.0.2.11
-REPLICAS_IP=192.0.2.12,192.0.2.13
-PORT_DATABASE=5432
-HA_GATEWAY_LOGINS=strict
-HA_FAILOVER=declared
-HA_STANDBY_READS=fresh
-PGPOOL_NUM_INIT_CHILDREN=32
-PGPOOL_READ_PORT=9998
-PGPOOL_LOAD_BALANCE=off
-PGPOOL_REPLICAS=2
-PGPOOL_NETWORK_PORT=5432'
+SHIPPED_LINES='PRIMARY_IP=192.0.2.11
+REPLICAS_IP=192.0.2.12,192.0.2.13'
 
 # No cluster has the example's address.
 is_example() {
@@ -32,7 +22,7 @@ has_own_file() { [ -e "${option[env_file]}" ] && ! is_example; }
 
 # Sets the option $1 from the terminal, unless a flag has. $2: the question. $3: that flag, with its values.
 ask_user() {
-    if [ -z "${option[$1]}" ] && ! [[ -t 0 && -t 2 ]]; then
+    if [ -z "${option[$1]}" ] && ! has_terminal; then
         fault "init cannot ask questions without a terminal. Add the option $3"
         return
     fi
@@ -101,17 +91,10 @@ overwrite_with_draft() {
     say "wrote the new settings to ${option[env_file]}, and kept the previous file as ${option[env_file]}.before"
 }
 
-# A script that was written for an earlier release may have clients that the firewall would refuse.
-choose_firewall() {
-    [ -z "${option[firewall]}$(setting HAWSER_FIREWALL)" ] || return 0
-    if [[ -t 0 && -t 2 ]]; then
-        option[firewall]=on
+tell_of_firewall() {
+    [ "${option[firewall]:-$(setting HAWSER_FIREWALL)}" = off ] ||
         say "a firewall will close Hawser's ports to all hosts outside the Swarm. To allow a client or a monitoring" \
             "server later, run: $(me firewall allow ADDRESS)"
-    else
-        warn "Hawser's ports will be open to every address, because init runs without a terminal and without the" \
-            "option --firewall. To close them, run: $(me firewall on)"
-    fi
 }
 
 write_first_file() {
@@ -121,9 +104,9 @@ write_first_file() {
     ask_for_repository
     ask_for_receivers
     end_if_faulty
-    choose_firewall
+    choose_encryption
+    tell_of_firewall
     load_release
-    find_time_zone
     decide_on_draft first_settings
     [ -z "${option[registry]}" ] || decide_on_draft push
     put_repository
@@ -148,7 +131,7 @@ keep_first_file() {
     [ -z "${option[notify]}" ] || read_receivers
     [[ -z ${option[notify]} || $(setting NOTIFY_SECRET) = "$(name_of_receivers)" ]] || name=NOTIFY_SECRET
     [[ -z ${option[failover]} || $(setting HA_FAILOVER) = "${option[failover]}" ]] || name=HA_FAILOVER
-    [[ -z ${option[firewall]} || $(setting HAWSER_FIREWALL off) = "${option[firewall]}" ]] || name=HAWSER_FIREWALL
+    [[ -z ${option[firewall]} || $(setting HAWSER_FIREWALL on) = "${option[firewall]}" ]] || name=HAWSER_FIREWALL
     [[ -z ${option[encrypt]} || $(encryption_state) = "${option[encrypt]}" ]] || name=$CIPHER_TYPE
     [[ -z $backup || $(setting HA_BACKUP) = "${backup#none}" ]] || name=HA_BACKUP
     [ -z "$name" ] ||
@@ -171,6 +154,7 @@ init() {
     if has_own_file; then keep_first_file; else write_first_file; fi
     decide look_at_managers
     decide secrets
+    [[ -z ${option[save]} || -e ${option[save]} ]] || decide save_first
     decide check
     decide distribute sends_files=1
     say "next, deploy the stack: $(me deploy --wait)${option[gateway]:+ --gateway ${option[gateway]}}"

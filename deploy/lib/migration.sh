@@ -5,12 +5,6 @@
 
 STOP_SECONDS=180 # more than the stop_grace_period of stack.yml
 
-# $1: the variables that the user has put before the command.
-demand_consent_to_migrate() {
-    demand_consent "this update stops writes, and cannot be rolled back" \
-        "$1${option[program]} $(quoted "${command_line[@]}") --force"
-}
-
 pause_for_migration() {
     doing "pausing automatic failover"
     as_operator pause >"$scratch/said" 2>&1 ||

@@ -27,8 +27,7 @@ read_files() {
     [ ! -d "$env_py" ] || die "--env-py $env_py: this is a directory. Specify a file such as env.py"
     copy_within_limit "$file" "$facts/env"
     copy_within_limit "$env_py" "$facts/env.py"
-    ln -sf "$here"/{stack,declare,witness,pgbouncer,haproxy,memory,own-pki,firewall}.yml \
-        "$here"/{haproxy.cfg,starting-settings} "$facts"
+    ln -sf "$here"/{stack,declare,witness,pgbouncer,haproxy,memory,own-pki,firewall}.yml "$here/haproxy.cfg" "$facts"
     [ $# -gt 0 ] || check_stack_of_named_file
 }
 

@@ -12,7 +12,6 @@ set_restore_target() {
     [ -z "${option[restore_to]}" ] || die "restore: use only one of --time, --lsn and --latest"
     [[ $1 != --lsn || $2 = */* ]] || die "--lsn $2: the value must be a WAL position such as 0/3000060"
     option[restore_by]=$1 option[restore_to]=${2:-latest}
-    find_time_zone
 }
 
 # The name of this machine's time zone, such as Europe/Madrid; '' if its files do not tell.
@@ -56,16 +55,6 @@ check_restore() {
         ${HA_RESTORE_AS_OF:+--as-of "$HA_RESTORE_AS_OF"} --bin-dir /usr/lib/hawser/postgresql check) ||
         die "${said:-the task that checks the backup repository did not run}"$'\n'"hawser: nothing was stopped or" \
             "deployed"
-}
-
-# Silence is no consent. $1: the consequence; $2: the complete command that accepts it, if that is to be shown.
-demand_consent() {
-    local answer='' cure=${2:+run: $2}
-    doing ''
-    [ -z "${option[force]}" ] || return 0
-    [[ -t 0 && -t 2 ]] || die "$1. Nothing was changed. To continue, ${cure:-add --force}"
-    read -r -t 300 -p "hawser: $1. Continue? [y/N] " answer || true
-    [[ $answer = [yY]* ]] || die "aborted; nothing was changed${cure:+. To continue without this question, $cure}"
 }
 
 # The declared settings, access rules and roles are in no backup. The file outlasts an interruption.
@@ -119,6 +108,8 @@ wait_restored() {
     while :; do
         see_status || true
         learn_cluster
+        # The owner has asked for a new cluster, so it does not wait for a machine that is down.
+        [ -n "${seen[cluster_id]}" ] || ! see_tasks || [ -z "${swarm[lost]:-}" ] || allow_new_cluster
         [ -z "${seen[cluster_id]}" ] || apply_saved_settings "${seen[restored]}"
         failure=${seen[restore.failure]:+Restore fails: ${seen[restore.failure]}}
         doing "restoring${seen[progress]:+: ${seen[progress]}}"

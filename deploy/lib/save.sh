@@ -4,6 +4,7 @@
 #
 # The file is a tar archive: `format`, which has 1; `cluster`, its ID; `members`, their addresses; `hawser.env`;
 # `files/VARIABLE`, what that variable names; `secrets/NAME` and `labels/NAME`; `settings`, as hactl shows them.
+# In the file of `init --save`, `cluster` is an empty line, and `settings` is empty.
 # Since 0.5.0, `contents` comes first, and lists the others. Since 0.6.0, `stack` has the stack's name.
 # shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
@@ -15,6 +16,11 @@ MASK='********' # of store/document/document_mask.h
 saved=$scratch/saved
 saved_stack=''    # the stack whose file is restored
 saved_settings='' # a file that is still to be applied
+
+refuse_existing_file() {
+    [ ! -e "$1" ] || die "$1 already exists, and is not overwritten. Choose a new file name"
+    [ -w "$(dirname -- "$1")" ] || die "$1 cannot be written, so nothing was changed. Check the directory's permissions"
+}
 
 save_secrets() {
     local name options=()
@@ -36,7 +42,8 @@ list_what_to_save() {
     print_deployed | grep -vE '^(\w+_(IPS?|IMAGE)|POSTGRES_PRIMARY_NODE|HA_DECLARATION)=' || true
     docker secret ls -q --filter "label=hawser.app.of=$STACK" | sort
     docker service inspect --format '{{with .Spec.TaskTemplate.ContainerSpec}}{{range .Secrets}}{{println .SecretName}}
-        {{- end}}{{range .Configs}}{{println .ConfigName}}{{end}}{{end}}' "${STACK}_database" | sort
+        {{- end}}{{range .Configs}}{{println .ConfigName}}{{end}}{{end}}' "${STACK}_database" | sort ||
+        true # `init --save` comes before the service
 } 2>/dev/null
 sum_of_saved() { list_what_to_save "$@" | sha256sum | cut -c 1-16; }
 
@@ -61,15 +68,19 @@ tell_age_of_saved() {
     fi
 }
 
-# $1: its path; $2: the cluster's ID; $3: the members; $4: the secrets.
+# $1: its path; $2: the cluster's ID; $3: the members; $4: the secrets; $5: lines with the stack's defaults.
 write_saved_file() {
-    local all=$saved variable path passphrase
+    local all=$saved variable path passphrase line mask
+    mask=$(umask)
     umask 077
     mkdir -p "$all"/{files,secrets,labels}
     echo "$SAVED_FORMAT" >"$all/format"
     echo "$2" >"$all/cluster"
     echo "$3" >"$all/members"
-    cp "$facts/env" "$all/hawser.env"
+    awk 1 "$facts/env" >"$all/hawser.env"
+    while IFS= read -r line; do
+        [ -z "$line" ] || draft=$all/hawser.env replace_line "${line%%=*}" "${line#*=}"
+    done <<<"$5"
     echo "$STACK" >"$all/stack"
     for variable in $RECEIVER_VARIABLES WEBHOOK_SECRET; do # a copy ignores the values of its original
         [ -n "${!variable:-}" ] || sed -i -E "/^\s*(export\s+)?$variable\s*=/d" "$all/hawser.env"
@@ -83,8 +94,8 @@ write_saved_file() {
     passphrase=$(passphrase_source | sed -n "s/^$PASSPHRASE=//p")
     ! has_word "$4" "$passphrase" || passphrase=''
     save_secrets "$all" "$4 $passphrase"
-    need_session
-    hactl_in_session settings show </dev/null >"$all/settings" ||
+    : >"$all/settings"
+    [ -z "$2" ] || { need_session; hactl_in_session settings show </dev/null >"$all/settings"; } ||
         die "the cluster's settings could not be read, so no file was written. To find the cause, run: $(me status)"
     (cd "$all" && find . -type f) >"$scratch/contents"
     mv "$scratch/contents" "$all"
@@ -103,6 +114,8 @@ write_saved_file() {
         "change a secret or a setting"
     [ "$(encryption_state)" = off ] || say "the file also contains the passphrase of the backups. Copy it off these" \
         "machines now: without it, the backups cannot be restored"
+    end_session
+    umask "$mask"
 }
 
 # ---- a restore from that file ----
@@ -173,6 +186,9 @@ restore_file() {
         [ -e "$folder/$variable" ] || cp -R --preserve=mode "$saved/files/$variable" "$folder/"
         put "$variable" "${folder##*/}/$variable"
     done
+    # A file from before 0.7.0 may lack these, and the saved URLs of its applications have that port.
+    put PGPOOL_NETWORK_PORT "$(peek PGPOOL_PORT 9999)"
+    put PGPOOL_READ_PORT 0
     load_release
     decide_on_draft list_members
     prepare_machines
@@ -235,6 +251,7 @@ prepare_restore_from_file() {
     saved_settings=$folder/settings-${option[cluster]:-${option[saved_cluster]}}
     saved_settings+=-$(sha256sum <"$saved/settings" | cut -c 1-8)
     [ -e "$saved_settings" ] || { with_new_addresses >"$scratch/settings" && mv "$scratch/settings" "$saved_settings"; }
+    [ -s "$saved_settings" ] || saved_settings=''
     refuse_masked_settings
     decide look
     restore_secrets

@@ -4,33 +4,9 @@
 # shellcheck source=deploy/lib/common.sh
 . "${BASH_SOURCE[0]%/*}/common.sh"
 
-ANSWER_SECONDS=30
 NETWORK_TRIES=8
 CA_SECONDS=300
 cluster_id='' # that the tasks have got
-
-# Prints the answer to a question. It fails without a terminal or an answer: a script may have a terminal at which
-# nobody sits.
-ask_briefly() {
-    local until=$((SECONDS + ANSWER_SECONDS))
-    [[ -t 0 && -t 2 ]] || return 1
-    doing ''
-    printf '%s ' "$*" >&2
-    # SIGTTIN would stop a job in the background.
-    ! (trap '' TTIN; read -r -t "$ANSWER_SECONDS" 2>/dev/null && echo "$REPLY") || return 0
-    [ "$SECONDS" -ge "$until" ] || sleep $((until - SECONDS)) # after Ctrl-D there is time for Ctrl-C
-    echo >&2
-    say "no answer was given, so the deployment continues. To skip this question, add --force" >&2
-    return 1
-}
-
-# 0.2.0 asked nothing. So silence lets the deployment go on, which removes no volume.
-confirm() {
-    local answer
-    answer=$(ask_briefly "Really $1? Without an answer, the deployment continues in $ANSWER_SECONDS s. [y/N]") ||
-        return 0
-    [[ $answer = [yY]* ]] || die "aborted; nothing was changed"
-}
 
 record_weakening() {
     doing "recording this change in the cluster's event log"
@@ -75,7 +51,7 @@ keep_cluster() {
 learn_cluster() {
     [[ -z $cluster_id && -n ${seen[only_cluster]} ]] || return 0
     keep_cluster "${seen[only_cluster]}" ''
-    deploy_all_quietly "cluster_id=$cluster_id"
+    deploy_stage all "cluster_id=$cluster_id" >/dev/null
 }
 
 # $1: the sum in their names; then the texts of the configuration and of the CA.
@@ -108,7 +84,6 @@ hand_to_swarm() {
 
 # Deploys the service $1, or all. hadeploy decides by the survey that it has checked.
 deploy_stage() { consult "${option[decision]}" "$scratch/environment" "$facts" "stage=$1" "${@:2}"; }
-deploy_all_quietly() { deploy_stage all "$@" >/dev/null; }
 
 # `docker stack deploy` updates all services of its file at the same time.
 deploy_in_turn() {

@@ -223,6 +223,7 @@ wait_for_primary() {
     while see_status || true; learn_cluster
         [ "${seen[head]} ${seen[declaration.primary]}" != "$PRIMARY_IP $PRIMARY_IP" ]; do
         [[ $1 != any || -z ${seen[head]} ]] || return 0
+        [[ -z ${option[new_cluster]} || ${seen[notice.code]} != awaits_cluster ]] || allow_new_cluster
         [[ -z ${seen[notice.command]} || -n ${seen[head]} ]] ||
             give_up_primary "$2" "the members' addresses have changed"
         [[ -n ${option[wait]} || -z ${seen[may_take_hours]} ]] || return 0

@@ -23,12 +23,13 @@ def default(name: str) -> str:
     return row[1]
 
 
-def starting(n_databases: int = 3, n_witnesses: int = 0, where: str = "all") -> dict[str, str]:
-    """What a new installation of that size adds to the defaults."""
-    column = 2 if n_databases >= 3 else 3 if n_databases == 2 and n_witnesses else 4
-    rows = map(str.split, (DEPLOY / "starting-settings").read_text().splitlines())
-    return {row[1]: row[column] for row in rows
-            if row and row[0] in ("all", where) and row[column] != "-"}
+def swarm_defaults() -> dict[str, str]:
+    """What the first deployment on the smallest machines gives the gateways."""
+    table = (DEPLOY.parent / "agent/config/variables.def").read_text()
+    read_port = re.search(r'"PGPOOL_READ_PORT",.*?\.preset = "(\d+)"', table, re.S)
+    assert read_port, "variables.def has no read port for a Swarm"
+    return {"PGPOOL_NUM_INIT_CHILDREN": "32", "PGPOOL_READ_PORT": read_port[1],
+            **{name: default(name) for name in ("PGPOOL_REPLICAS", "PGPOOL_NETWORK_PORT")}}
 
 
 def _definition(service: str) -> str:
@@ -47,7 +48,7 @@ def sysctls(service: str) -> list[str]:
 def environment(service: str, chosen: dict[str, str] | None = None) -> dict[str, str]:
     """The variables that a user can set, and that have a value, with `chosen` in the place of
     hawser.env. Addresses and the paths of secrets are not among them: a lab has its own."""
-    chosen = settings() if chosen is None else chosen
+    chosen = swarm_defaults() if chosen is None else chosen
     found = {name: chosen.get(name, default) for name, default in
              re.findall(r"^      (\w+): \$\{\1:-([^}]*)\}$", _definition(service), re.M)}
     return {name: value for name, value in found.items() if value and name not in NAMES}

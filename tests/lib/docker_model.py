@@ -96,9 +96,12 @@ class Server(socketserver.ThreadingUnixStreamServer):
 
 
 class Engine:
-    """It is the first of its nodes. Use it in a `with`."""
+    """It is the first of its nodes. Use it in a `with`.
 
-    def __init__(self, n_nodes=3, has_secrets=True):
+    Unless it `is_new`, the stack hawser has defaults that give it one gateway and no other service.
+    """
+
+    def __init__(self, n_nodes=3, has_secrets=True, is_new=False):
         self.state = {kind: [] for kind in KINDS}
         self.swarm_id = "swarm"
         self.volumes = []
@@ -121,6 +124,12 @@ class Engine:
             self.add_image(name)
         for name in SECRETS * has_secrets:
             self.add("secrets", {"Name": f"hawser_{name}"})
+        if not is_new:
+            self.add_plain_defaults("hawser")
+
+    def add_plain_defaults(self, stack):
+        self.add("configs", {"Name": f"{stack}_defaults", "Labels": {
+            "hawser.defaults": "PGPOOL_READ_PORT=0 HAWSER_FIREWALL=off"}})
 
     def __enter__(self):
         client = shutil.which("docker")
@@ -358,10 +367,12 @@ class Engine:
             labels.get("hawser.PRIMARY_IP")
         members = sorted(re.findall(r"[\d.]+", " ".join(
             value for key, value in labels.items() if "_IP" in key)))
+        by_default = "auto" if self.level >= 10 and len(members) >= 3 else "declared"
         return {"cluster_id": labels.get("hawser.HA_CLUSTER_ID") or "0123456789abcdef",
                 "leader": primary, "holder": primary, "level": {"in_force": self.level},
                 "raft": {"leader": primary},
-                "declaration": {"primary": primary, "failover": env.get("HA_FAILOVER")},
+                "declaration": {"primary": primary,
+                                "failover": env.get("HA_FAILOVER") or by_default},
                 "members": [{"name": f"node{address[-1]}", "address": address, "is_fresh": True}
                             for address in members]}
 

@@ -139,11 +139,30 @@ check_stack_file(const struct deployment *d)
     }
 }
 
-void
-deploy_check(struct deployment *d)
+/* The command `firewall off` is itself the consent to open the ports. */
+static bool
+has_unasked_weakening(const struct deployment *d)
 {
-    const char *weakenings;
+    const json_t *name;
+    const char *sentence;
 
+    json_object_foreach(d->plan.weakenings, sentence, name)
+    {
+        if (request.command != CMD_FIREWALL_OFF ||
+            !same(json_string_value(name), FIREWALL_SWITCH)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void
+check_settings(struct deployment *d)
+{
+    former_defaults_demand_choices(d);
+    if (!former_defaults_are_in(d, d->images)) {
+        encryption_demand_choice(d);
+    }
     check_stack_there(d);
     check_gateways(d);
     check_networks(d);
@@ -151,7 +170,16 @@ deploy_check(struct deployment *d)
     secrets_check(d);
     end_if_faulty();
     trials_of_variables(d);
+}
+
+void
+deploy_check(struct deployment *d)
+{
+    const char *weakenings;
+
+    check_settings(d);
     d->plan = plan_make(&d->swarm, stack_make(d));
+    protection_judge(d);
     migration_plan(d);
     rollback_check_level(d);
     end_if_faulty();
@@ -161,6 +189,8 @@ deploy_check(struct deployment *d)
         tell_plan(d);
         judge_plan(d);
     }
+    defaults_tell(d);
+    former_defaults_tell(d);
     if (local_is_switched(d)) {
         judge_switch(d);
     }
@@ -184,6 +214,9 @@ deploy_check(struct deployment *d)
         TELL("note %s", line);
     }
     weakenings = sentences(d->plan.weakenings, "; ");
+    if (!request.updates) { /* an update has checked this before its first step */
+        former_defaults_check_logins(d);
+    }
     if (request.decision == DECIDE_CHECK || request.decision == DECIDE_RESTORE) {
         return;
     }
@@ -193,8 +226,14 @@ deploy_check(struct deployment *d)
     if (d->migrates) {
         migration_demand_consent(d);
     }
-    if ((*d->loss != '\0' || *weakenings != '\0') && !request.force) {
-        STEP(confirm, *d->loss != '\0' ? "change the members" : "deploy");
+    if (*d->loss != '\0') {
+        STEP(demand_consent, "this deployment changes the members, with the losses listed above");
+    } else if (has_unasked_weakening(d)) {
+        STEP(demand_consent, format("this deployment %s", weakenings));
+    }
+    defaults_record(d);
+    if (d->hides_encryption) {
+        STEP(comment_out, "HA_BACKUP_ENCRYPTION");
     }
     /* Before any task is replaced, so that a webhook or a hook hears of its own end. */
     if (*weakenings != '\0' && *picture_text(d->status, "cluster_id") != '\0') {
@@ -221,7 +260,7 @@ decide_check(struct deployment *d)
          env_get("PRIMARY_IP"),
          env_get_or("REPLICAS_IP", "none"),
          env_is_set("READER_IPS") ? format(" readers %s,", env_get("READER_IPS")) : "",
-         env_or_preset("HA_FAILOVER"));
+         protection_wanted(d).failover);
 }
 
 /* ---- the steps ---- */
@@ -395,6 +434,9 @@ decide_deploy(struct deployment *d)
         STEP(prove_first_deployment, format("%zu", env_list(VOTERS).n));
     }
     versions_name_left_behind(d);
+    if (d->hides_encryption) {
+        STEP(share_file);
+    }
     if (growth != NULL) {
         step(growth);
     }

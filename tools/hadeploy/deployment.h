@@ -4,6 +4,7 @@
 #ifndef HA_HADEPLOY_DEPLOYMENT_H
 #define HA_HADEPLOY_DEPLOYMENT_H
 
+#include "base/level.h"
 #include "base/names.h"
 #include "tools/hactl/common/picture.h"
 #include "tools/hadeploy/io/records.h"
@@ -13,6 +14,8 @@
  * it in the label hawser.stack; it is raised when a name gets another meaning.
  */
 #define STACK_LEVEL 2
+
+#define DEFAULTS_LABEL "hawser.defaults" /* former_defaults.c */
 
 #define IMAGES_MAX 3
 #define SECRETS 8
@@ -80,6 +83,11 @@ struct deployment {
     size_t n_images;
     bool pcp_is_superuser;
 
+    /* The stack's own defaults. */
+    enum { STACK_HAS_DEFAULTS, STACK_IS_NEW, STACK_OF_OLDER_RELEASE } origin;
+    struct list defaults;  /* NAME=value, unless the Swarm has them already */
+    struct list defaulted; /* the variables whose value comes from a default */
+
     /* The decisions. */
     struct list gateways; /* their services */
     size_t n_pgpools;     /* or HAProxies */
@@ -97,6 +105,7 @@ struct deployment {
     bool migrates; /* all members stop before the new image starts */
     bool restores;
     bool keeps_images;
+    bool hides_encryption; /* the file has a line that the deployed release would refuse */
     bool takes_any_primary;
     bool has_job;
     const char *job_sum;
@@ -184,8 +193,6 @@ void additions_check_roles(const struct deployment *d);
 void images_name(struct deployment *d);
 /* The image of these release files for that service. */
 const char *image_of_release(const char *kind);
-/* The images that the caller's environment has chosen, as they are typed before a command. */
-const char *images_overrides(void);
 /* The command that sends the images which this command has chosen. */
 const char *images_distribute_command(void);
 /* Fills image->had, without asking Docker. */
@@ -241,6 +248,8 @@ void migration_deploy(const struct deployment *d);
 
 /* ---- rollback.c ---- */
 
+/* False if the image does not tell its release. */
+bool rollback_is_below_level(const json_t *image, int64_t level);
 /* Refuses a database image of a release that needs a level below LEVEL_OLDEST_RUN. */
 void rollback_refuse_old_image(const struct deployment *d);
 /* Whether the service has such an image now. False if this manager cannot tell. */
@@ -321,7 +330,6 @@ void cluster_judge(struct deployment *d);
     "HA_RESTORE_FROM HA_RESTORE_TO HA_RESTORE_CLUSTER HA_RESTORE_TIMELINE HA_RESTORE_AS_OF"
 
 void restore_plan(struct deployment *d);
-void restore_keep(const struct deployment *d);
 /* What a restore has added to the volume's name, or "". */
 const char *restore_suffix(void);
 const char *restore_next_volume(void);
@@ -377,19 +385,54 @@ void firewall_add(const struct deployment *d, json_t *stack);
 const char *firewall_check_nodes(const struct deployment *d);
 void firewall_deploy(const struct deployment *d);
 
-/* ---- starting.c ---- */
+/* ---- defaults.c ---- */
 
-/* The columns of deploy/starting-settings. */
-enum shape { THREE_DATABASES = 2, WITH_WITNESS, FEWER_VOTERS };
-
-enum shape starting_shape(size_t n_databases, size_t n_witnesses);
-/* The values of that column, by name. */
-json_t *starting_settings(enum shape shape);
-/* Whether to set PGPOOL_LOCAL. The owner's own number of gateways stays. */
-bool starting_turns_local_on(const struct deployment *d, bool has_own_number);
+/* Gives the variables without a value the defaults of this stack. */
+void defaults_apply(struct deployment *d);
+/* Adds those for which a task must look at the machines. Needs the images. */
+void defaults_ask_machines(struct deployment *d);
+void defaults_tell(const struct deployment *d);
+/* The steps after which the Swarm knows them. */
+void defaults_record(const struct deployment *d);
+/* Lines for a hawser.env, of those among `names` that have their default. */
+const char *defaults_as_lines(const struct deployment *d, const char *names);
+/* Whether to set PGPOOL_LOCAL, unless the owner has chosen a number of gateways. */
+bool defaults_turn_local_on(const struct deployment *d);
 /* For gateways that accept so many sessions each. */
 unsigned long
-starting_max_connections(const struct deployment *d, bool turns_local_on, unsigned long sessions);
+defaults_max_connections(const struct deployment *d, bool turns_local_on, unsigned long sessions);
+
+/* ---- former_defaults.c ---- */
+
+/* A copy in which the variables without a value have the defaults of before 0.7.0. */
+json_t *former_defaults_added(const json_t *facts);
+bool former_defaults_are_deployed(const struct deployment *d);
+bool former_defaults_are_in(const struct deployment *d, const struct image *image);
+void former_defaults_demand_choices(const struct deployment *d);
+/* Needs the agents' status. */
+void former_defaults_check_logins(const struct deployment *d);
+void former_defaults_tell(const struct deployment *d);
+void former_defaults_mark(const struct deployment *d, json_t *stack);
+
+/* ---- protection.c ---- */
+
+struct protection {
+    const char *sync;
+    const char *failover;
+};
+
+/* The values of HA_SYNC and HA_FAILOVER that the cluster reaches with these settings. */
+struct protection protection_wanted(const struct deployment *d);
+/* Whether neither the file nor `hactl settings` has a value for one of the two. */
+bool protection_is_default(const struct deployment *d, const char *name);
+/* Adds their weakenings to the plan, and refuses a mode in which no commit could succeed. */
+void protection_judge(struct deployment *d);
+void protection_tell_of_declared(const struct deployment *d);
+
+/* ---- encryption.c ---- */
+
+void encryption_demand_choice(const struct deployment *d);
+void encryption_hide_switch(struct deployment *d);
 
 /* ---- init.c ---- */
 
@@ -398,7 +441,7 @@ void check_managers(const struct deployment *d);
 
 /* ---- growth.c ---- */
 
-/* Prints the settings that a cluster lacks which grows to three voting members. Returns the step
+/* Prints the gateways' settings for a cluster that grows to three voting members. Returns the step
  * that applies them after the deployment, or NULL. */
 json_t *growth_propose(const struct deployment *d);
 

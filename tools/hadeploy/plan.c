@@ -178,6 +178,8 @@ add_difference(struct plan *plan, const struct swarm *swarm, const struct servic
     const json_t *labels = json_object_get(s->spec, "Labels");
     const json_t *had_count = json_object_get(json_object_get(s->spec, "Mode"), "Replicated");
     const char *replicas = *text_of(deploy, "replicas") != '\0' ? text_of(deploy, "replicas") : "1";
+    const json_t *in_effect =
+        *text_of(labels, DEFAULTS_LABEL) != '\0' ? s->had : former_defaults_added(s->had);
     const char *name;
     const json_t *value;
 
@@ -188,7 +190,10 @@ add_difference(struct plan *plan, const struct swarm *swarm, const struct servic
     {
         const char *had = text_of(s->had, name);
         const char *wanted = text_of(s->wanted, name);
-        const char *what = policy_weakening(name, s->had, s->wanted);
+        /* protection.c judges these two, which also depend on the members. */
+        const char *what = names_contain("HA_SYNC HA_FAILOVER", name)
+                               ? NULL
+                               : policy_weakening(name, in_effect, s->wanted);
 
         if (same(name, FORM)) {
             add_options(plan, swarm, s);
@@ -198,7 +203,8 @@ add_difference(struct plan *plan, const struct swarm *swarm, const struct servic
             put_text(plan->changes, "the list of variables in the stack files", "");
         }
         if (what != NULL) {
-            put_text(plan->weakenings, format("%s (%s)", what, difference(name, had, wanted)), "");
+            put_text(
+                plan->weakenings, format("%s (%s)", what, difference(name, had, wanted)), name);
         }
     }
     EACH_IN(list, split("PRIMARY_IP REPLICAS_IP READER_IPS WITNESS_IPS")) {

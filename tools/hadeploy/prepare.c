@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/config/config.h"
+#include "base/quote.h"
 #include "tools/hadeploy/deployment.h"
 
 #define UTF8_BYTES_MAX 4
@@ -29,12 +30,28 @@ keeps_haproxy(const struct deployment *d)
 
     return request.gateway == USE_DEPLOYED &&
            (request.updates || request.decision == DECIDE_ADD_APP ||
-            request.decision == DECIDE_ADMIT_APPS || request.decision == DECIDE_USE_APP ||
-            request.decision == DECIDE_RESTORE || request.command == CMD_FIREWALL_ON ||
-            request.command == CMD_FIREWALL_OFF || request.command == CMD_UPGRADE) &&
+            request.decision == DECIDE_USE_APP || request.decision == DECIDE_RESTORE ||
+            request.command == CMD_FIREWALL_ON || request.command == CMD_FIREWALL_OFF ||
+            request.command == CMD_UPGRADE) &&
            list_has(service_names(d), format("%s_haproxy", stack)) &&
            below(pgpool, "Spec.Mode.Global") == NULL &&
            picture_int(pgpool, "Spec.Mode.Replicated.Replicas") == 0;
+}
+
+/* A command that is printed for repetition needs the variables that were typed before it. */
+static void
+remember_typed_variables(void)
+{
+    const char *typed = "";
+    size_t n;
+
+    for (const struct config_variable *v = config_variables(&n); n > 0; n--, v++) {
+        if (v->why_not == NULL && env_is_set(v->name) && *env_place(v->name) == '\0' &&
+            !may_be_secret(v->name, env_get(v->name))) {
+            typed = format("%s%s=%s ", typed, v->name, quote_shell(env_get(v->name)).text);
+        }
+    }
+    env_export("TYPED_VARIABLES", typed);
 }
 
 void
@@ -59,10 +76,14 @@ prepare_variables(struct deployment *d)
         request.gateway = USE_HAPROXY;
     }
     check_values(service_names(d));
+    remember_typed_variables();
     d->kept = keep_settable();
     d->gateways =
         split(request.gateway == USE_BOTH ? "pgpool pgbouncer" : request_word(&request.gateway));
     env_export("STACK", env_get_or("STACK", "hawser"));
+    defaults_apply(d);
+    check_meshes();
+    check_own_ports();
     inherited_ignore(d);
     env_export("HOST_FOR_APPLICATIONS", local_is_on(d) ? local_host() : list_item(d->gateways, 0));
     d->running = variables_of(service_of(d, "database"));
@@ -97,6 +118,7 @@ count_gateways(struct deployment *d)
             list_add(&machines, format("%s/%s", node_name_of(node), node_address(node)));
         }
     }
+    /* Only a stack from before 0.7.0 has no value. */
     d->n_pgpools = strtoul(env_get_or("PGPOOL_REPLICAS", "1"), NULL, 10);
     if (local_is_on(d) ||
         (env_equals("PGPOOL_DEPLOY_MODE", "global") && request.gateway != USE_HAPROXY)) {
@@ -250,7 +272,6 @@ prepare_deployment(struct deployment *d)
     refuse_other_encodings(d);
     additions_find(d);
     end_if_faulty();
-    count_gateways(d);
     survey_ask_agents(d);
     images_ask(d);
     predict_ca(d);
@@ -283,6 +304,11 @@ prepare_deployment(struct deployment *d)
     }
     await_answers();
     rollback_refuse_old_image(d);
+    if (former_defaults_are_in(d, d->images)) {
+        encryption_hide_switch(d);
+    }
+    defaults_ask_machines(d);
+    count_gateways(d);
     if (d->keeps_images && same(request.resolve, "always")) {
         request.resolve = "changed";
     }

@@ -40,9 +40,9 @@ class Swarm(local_gateways.Swarm):
 
 
 @contextlib.contextmanager
-def with_shop(text):
+def with_shop():
     with Swarm(3, has_secrets=False) as swarm:
-        swarm.write("env", MEMBERS + local_gateways.SMALL + text)
+        swarm.write("env", MEMBERS + local_gateways.SMALL)
         for words in "secrets", "deploy", "app add shop", "app add blog":
             swarm.hawser(words)
         done = swarm.run("service", "create", "-d", "--no-resolve-image", "--name=web", "--secret",
@@ -53,7 +53,7 @@ def with_shop(text):
 
 
 def a_new_password_reaches_each_secret_after_any_interruption():
-    with with_shop("") as swarm:
+    with with_shop() as swarm:
         old, of_blog = swarm.value("hawser_password_shop"), swarm.value("hawser_password_blog")
         swarm.has_roles = True
         for step in "secret create", "service update", "secret rm hawser_password_shop":
@@ -63,11 +63,10 @@ def a_new_password_reaches_each_secret_after_any_interruption():
         swarm.hawser("app password shop --new")
         new = swarm.value("hawser_password_shop")
         url = swarm.mounts(swarm.find("services", "web"))["my url"]
-        copy = swarm.mounts(swarm.services()["pgpool"])["roles/.apps/shop"]
-        check(new != old and swarm.value(copy["SecretName"]) == new, "the gateway's copy")
+        check(new != old, "the password is the same")
         check(swarm.value(url["SecretName"]) == swarm.url() and f":{new}@" in swarm.url(), url)
         check((url["File"]["UID"], url["File"]["Mode"]) == ("7", 0o440), url)
-        check(len(swarm.names("shop")) == 4, swarm.names("shop"))
+        check(len(swarm.names("shop")) == 3, swarm.names("shop"))
         check(swarm.value("hawser_password_blog") == of_blog, "another application's has changed")
         check("these services use them: web." in swarm.hawser("app remove shop"),
               "web is not named")
@@ -76,8 +75,8 @@ def a_new_password_reaches_each_secret_after_any_interruption():
     return ()
 
 
-def with_scram_for_all_no_gateway_restarts_for_an_application():
-    with with_shop("PGPOOL_SCRAM=all\n") as swarm:
+def no_gateway_restarts_for_an_application():
+    with with_shop() as swarm:
         check(".apps" not in str(swarm.task("pgpool")), "a gateway has a password")
         n_deployments = len(swarm.history)
         swarm.hawser("app add wiki")
@@ -91,7 +90,7 @@ def with_scram_for_all_no_gateway_restarts_for_an_application():
 
 
 def the_list_asks_docker_no_more_for_more_applications():
-    with with_shop("PGPOOL_SCRAM=all\n") as swarm:
+    with with_shop() as swarm:
         def listed():
             n_before = len(swarm.typed().splitlines())
             done = swarm.run("app", "list", "--env", swarm.dir / "env")
@@ -111,7 +110,7 @@ def the_list_asks_docker_no_more_for_more_applications():
 
 
 def an_older_database_container_does_not_run_this_releases_hactl_commands():
-    with with_shop("PGPOOL_SCRAM=all\n") as swarm:
+    with with_shop() as swarm:
         swarm.add_container()
         for protocol, is_used in (docker_model.PROTOCOL, True), ("0.5", False):
             swarm.state["containers"][0]["Labels"]["hawser.hadeploy"] = protocol
@@ -124,4 +123,4 @@ def an_older_database_container_does_not_run_this_releases_hactl_commands():
 CHECKS = (the_list_asks_docker_no_more_for_more_applications,
           an_older_database_container_does_not_run_this_releases_hactl_commands,
           a_new_password_reaches_each_secret_after_any_interruption,
-          with_scram_for_all_no_gateway_restarts_for_an_application)
+          no_gateway_restarts_for_an_application)

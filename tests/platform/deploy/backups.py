@@ -113,7 +113,7 @@ def a_cluster_is_set_back_beside_its_volumes():
         failing("_restore", "rejected")
         swarm.hawser(restore, "nothing was stopped")
         failing("none", "")
-        swarm.hawser("restore --latest", "To continue, add --force")
+        swarm.hawser("restore --latest", "/env --force")
         check(str(swarm.services()) == before, "a refusal has changed the stack")
         swarm.healthy_status = lambda: docker_model.Engine.healthy_status(swarm) | (
             RESTORED if swarm.services() and "restored" in volumes()[0] else {})

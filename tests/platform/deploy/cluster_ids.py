@@ -42,11 +42,11 @@ def a_deployment_remembers_its_cluster():
         yield f"the file's ID: {got}: {said[-600:]}"
 
 
-def a_removed_stack_starts_over_only_if_every_node_was_emptied():
-    anew, same = (0, ["", NEW], [NEW]), (0, [OLD], [])
-    for states, has_volume, wanted in (((EMPTY, EMPTY, EMPTY), "", anew),
+def a_removed_stack_starts_over_only_on_request():
+    anew, same, refused = (0, ["", NEW], [NEW]), (0, [OLD], []), (1, [], [])
+    for states, has_volume, wanted in (((EMPTY, EMPTY, EMPTY), "", refused),
                                        ((DATA, EMPTY, EMPTY), "1", anew),
-                                       ((EMPTY, EMPTY, EMPTY), "1", same),
+                                       ((EMPTY, EMPTY, EMPTY), "1", refused),
                                        ((EMPTY, EMPTY, MEMBER), "", same),
                                        ((EMPTY, EMPTY), "", same)):
         got, said = deployed("deploy", KEPT_ID=OLD, VOLUMES=volumes(*states), HAS_VOLUME=has_volume,
@@ -60,4 +60,4 @@ def a_removed_stack_starts_over_only_if_every_node_was_emptied():
 
 
 CHECKS = (a_deployment_remembers_its_cluster,
-          a_removed_stack_starts_over_only_if_every_node_was_emptied)
+          a_removed_stack_starts_over_only_on_request)

@@ -8,19 +8,19 @@ import yaml
 from harness import ROOT, read
 
 
-def compose_makes_its_secrets_and_starting_settings_without_capabilities():
+def compose_makes_its_secrets_without_capabilities():
     *shell, script = yaml.safe_load(
         read(f"{ROOT}/deploy/compose.yml"))["services"]["secrets"]["command"]
     confined = ["setpriv", "--bounding-set=-all", "--inh-caps=-all"] * (os.geteuid() == 0)
-    script += ". ./starting; . /gateway/starting; echo $HA_SYNC $HA_BACKUP_KEEP $PGPOOL_SCRAM"
+    script += "ls /gateway; cat ./* | wc -c"
     with tempfile.TemporaryDirectory() as folder:
         for volume in "/secrets", "/gateway":
             os.mkdir(folder + volume)
             script = script.replace(volume, folder + volume)
         done = subprocess.run([*confined, *shell, script.replace("$$", "$")], text=True,
                               capture_output=True, timeout=300, check=False)
-    if done.stdout != "quorum 7d all\n":
+    if done.stdout != f"pcp_pass\npooler_secret\n{8 * 48}\n":
         yield done.stdout + done.stderr
 
 
-CHECKS = [compose_makes_its_secrets_and_starting_settings_without_capabilities]
+CHECKS = [compose_makes_its_secrets_without_capabilities]

@@ -1,7 +1,10 @@
 """`init` and `encrypt-backups` create a passphrase, and `check` protects the repository."""
+import base64
+import contextlib
 import os
 import re
 
+import backups
 import docker_model
 from harness import check
 import rotations
@@ -25,29 +28,62 @@ def with_backups(swarm):
     swarm.healthy_status = status
 
 
-def init_encrypts_remote_backups_in_a_terminal_or_on_request():
-    for has_terminal, more, is_encrypted in (
-            (True, (), True), (True, ("--encrypt", "off"), False), (False, (), False),
-            (False, ("--encrypt", "on"), True)):
-        with docker_model.Engine(3, has_secrets=False) as swarm:
-            tasks, ends = [], os.openpty()
-            swarm.answer_of_task = lambda service, _, tasks=tasks: tasks.append(str(service)) or (
-                ("failed", "exit (64)") if service["Spec"]["Name"].endswith("_machines") else None)
-            swarm.write("key", "id\nsecret\n")
-            done = swarm.run("init", "--backup", "s3://b/p", "--s3-endpoint", "s3.test",
-                             "--s3-region", "r", "--backup-key", swarm.dir / "key", "--notify",
-                             "none", "--env", swarm.dir / "env", *more,
+class Swarm(rotations.Swarm):
+    """A task that has secrets can print them."""
+
+    def command(self, words):
+        if "/run/secrets/saved" not in words:
+            return super().command(words)
+        task = next(s for s in self.state["services"] if s["Spec"]["Name"].endswith("_session"))
+        for name in (each["SecretName"] for each in docker_model.container_spec(task)["Secrets"]):
+            self.write(f"task/{name}", base64.b64decode(self.find("secrets", name)["Spec"]["Data"]))
+        return f"tar -c -C {self.dir}/task ."
+
+
+@contextlib.contextmanager
+def before_init():
+    """-> the Swarm, and the words of the command"""
+    with Swarm(3, has_secrets=False, is_new=True) as swarm:
+        swarm.answer_of_task = lambda service, _: (
+            ("failed", "exit (64)") if service["Spec"]["Name"].endswith("_machines") else None)
+        swarm.write("key", "id\nsecret\n")
+        yield swarm, ("init --backup s3://b/p --s3-endpoint s3.test --s3-region r --backup-key "
+                      f"{swarm.dir}/key --notify none")
+
+
+def a_script_must_keep_the_passphrase_or_turn_encryption_off():
+    with before_init() as (swarm, init):
+        said = swarm.hawser(init.replace("none", "https://192.0.2.81/hUsH"), "--save FILE\n")
+        check("--encrypt off\n" in said and "hUsH" not in said and not swarm.state["secrets"]
+              and not (swarm.dir / "env").exists(), said)
+        swarm.hawser(f"{init} --save {swarm.dir}/saved")
+        kept = passphrases(swarm)
+        check(len(kept) == 1 and CIPHER in (swarm.dir / "env").read_text(), kept)
+        with Swarm(3, has_secrets=False, is_new=True) as other:
+            other.answer_of_task = swarm.answer_of_task
+            other.status = backups.RESTORED | {"cluster_id": "0123456789abcdef"}
+            other.hawser(f"restore --from {swarm.dir}/saved --latest")
+            check(passphrases(other) == kept, "the file does not restore the passphrase")
+    return ()
+
+
+def init_encrypts_remote_backups_unless_it_is_told_otherwise():
+    for has_terminal, more, env, is_encrypted in (
+            (True, "", {}, True), (False, "--encrypt off", {}, False),
+            (False, "", {"PGBACKREST_REPO1_CIPHER_PASS": "my own"}, True)):
+        with before_init() as (swarm, init):
+            ends = os.openpty()
+            done = swarm.run(*f"{init} {more} --env {swarm.dir}/env".split(), **env,
                              terminal=ends[1] if has_terminal else None)
             for end in ends:
                 os.close(end)
             check(done.returncode == 0, f"{done.stdout}{done.stderr}")
             text = (swarm.dir / "env").read_text()
             facts = {CIPHER in text, len(passphrases(swarm)) == 1, "passphrase" in done.stdout,
-                     any("CIPHER_PASS" in task and "'try'" in task for task in tasks)}
-            if facts != {is_encrypted} or "S3_KEY_SECRET=" not in text:
+                     "CIPHER_PASS" in swarm.typed(), "HA_BACKUP_ENCRYPTION=off" not in text}
+            if facts != {is_encrypted} or "S3_KEY_SECRET=" not in text or \
+                    (env and base64.b64decode(passphrases(swarm)[0]) != b"my own"):
                 yield f"{has_terminal} {more}: {text}{done.stdout}"
-            if not has_terminal and ("NOT be encrypted" in done.stderr) == is_encrypted:
-                yield f"{more}: {done.stderr}"
 
 
 def one_command_turns_encryption_on_and_can_be_repeated():
@@ -55,7 +91,8 @@ def one_command_turns_encryption_on_and_can_be_repeated():
         with rotations.deployed(place) as swarm:
             with_backups(swarm)
             before = swarm.variables()["HA_BACKUP"]
-            said = swarm.hawser("encrypt-backups")
+            swarm.hawser("encrypt-backups", "--save FILE")
+            said = swarm.hawser("encrypt-backups", PGBACKREST_REPO1_CIPHER_PASS="my own")
             check(UNSAVED in said and "stops backups" not in said, said)
             check(swarm.variables()["HA_BACKUP"] == f"{before}/hawser-encrypted", said)
             check("CIPHER_PASS" in str(swarm.task()["Secrets"]), "the databases lack the secret")
@@ -89,6 +126,7 @@ def a_change_that_cannot_read_the_repository_is_refused():
     return ()
 
 
-CHECKS = (init_encrypts_remote_backups_in_a_terminal_or_on_request,
+CHECKS = (a_script_must_keep_the_passphrase_or_turn_encryption_off,
+          init_encrypts_remote_backups_unless_it_is_told_otherwise,
           one_command_turns_encryption_on_and_can_be_repeated,
           a_change_that_cannot_read_the_repository_is_refused)

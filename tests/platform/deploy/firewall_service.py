@@ -1,7 +1,5 @@
 """The firewall service on the model of Docker. The suite findings tests the rules themselves."""
 import copy
-import os
-import pty
 
 from harness import check
 from local_gateways import INIT, with_nodes
@@ -21,21 +19,20 @@ def other_services(swarm):
                           if name not in ("firewall", "declare")})
 
 
-def init_turns_the_firewall_on_only_in_a_terminal_or_on_request():
-    for option, has_terminal, wanted in (("", False, None), ("", True, "on"),
-                                         ("--firewall on", False, "on"),
-                                         ("--firewall off", True, "off")):
-        ours, terminal = pty.openpty()
-        with with_nodes("a", "b", "c") as swarm:
-            done = swarm.run(*f"{INIT} {option}".split(), "--env", swarm.dir / "env",
-                             terminal=terminal if has_terminal else None)
-            check(done.returncode == 0, done)
-            file = dict(line.split("=", 1) for line in (swarm.dir / "env").read_text().split())
-            if file.get("HAWSER_FIREWALL") != wanted or \
-                    ("firewall on" in (done.stderr or "")) != (wanted is None):
-                yield f"{option!r}, terminal {has_terminal}: {file}: {done.stderr}"
-        os.close(ours)
-        os.close(terminal)
+def the_firewall_is_on_unless_init_is_told_otherwise():
+    for option, wanted in ("", "on"), ("--firewall off", "off"):
+        with with_nodes("a") as swarm:
+            swarm.hawser(f"{INIT} {option}")
+            swarm.hawser("deploy")
+            if (swarm.variables()["HAWSER_FIREWALL"], "firewall" in swarm.services()) != \
+                    (wanted, wanted == "on"):
+                yield f"{option!r}: {list(swarm.services())}"
+            if wanted == "on":
+                swarm.hawser("deploy", "opens Hawser's ports", HAWSER_FIREWALL="off")
+                swarm.hawser("firewall allow 203.0.113.7")
+                check("ALLOW=203.0.113.7" in swarm.hawser("deployed"), "managers cannot see it")
+                swarm.hawser("firewall off")
+                check("firewall" not in swarm.services(), "the command is no consent")
 
 
 def the_firewall_starts_first_and_knows_each_port_and_node():
@@ -90,10 +87,9 @@ def a_network_is_allowed_and_removed_without_a_restart():
         swarm.hawser("deploy", "HAWSER_FIREWALL_ALLOW")
 
 
-def an_existing_stack_gets_the_firewall_only_on_request_and_with_nftables():
+def a_node_without_nftables_needs_consent():
     with rotations.deployed() as swarm:
         before = other_services(swarm)
-        check("firewall" not in swarm.services(), "a file without the variable has the service")
         swarm.answer_of_task = lambda service, node: ("failed", "exit (1)") if service["Spec"][
             "Name"].endswith("_nftables") and node == "node2" else None
         swarm.hawser("firewall on", "ports would be open on node2")
@@ -110,7 +106,7 @@ def an_existing_stack_gets_the_firewall_only_on_request_and_with_nftables():
         check(not swarm.services() and swarm.typed().count(" --remove\n") == 2, "without a stack")
 
 
-CHECKS = (init_turns_the_firewall_on_only_in_a_terminal_or_on_request,
+CHECKS = (the_firewall_is_on_unless_init_is_told_otherwise,
           the_firewall_starts_first_and_knows_each_port_and_node,
           a_network_is_allowed_and_removed_without_a_restart,
-          an_existing_stack_gets_the_firewall_only_on_request_and_with_nftables)
+          a_node_without_nftables_needs_consent)

@@ -17,12 +17,12 @@ def init_knows_the_lines_of_the_shipped_file():
         yield f"deploy/lib/init.sh has {known}"
 
 
-def compose_has_the_starting_settings():
-    defaults = dict(re.findall(r"\$\{(\w+):-(\w+)\}(?! exec)", read("deploy/compose.yml")))
-    defaults |= re.findall(r"^ +(HA_GATEWAY_LOGINS): (\w+)$", read("deploy/compose.yml"), re.M)
-    for name, value in shipped.starting().items():
-        if defaults.get(name) != value:
-            yield f"{name} is {defaults.get(name)}, and the table has {value}"
+def compose_states_only_the_read_port_of_a_swarm():
+    """dev/variables writes the other values that it needs."""
+    text, port = read("deploy/compose.yml"), shipped.swarm_defaults()["PGPOOL_READ_PORT"]
+    stated = re.findall(r"\$\{(HA_(?!HTTP_PORT)\w+):-[^}]", text)
+    if stated or f"PGPOOL_READ_PORT: {port} " not in text or f'{port}}}:{port}"' not in text:
+        yield f"it states {stated}, or has another read port than {port}"
 
 
 def an_application_gets_the_time_limits_of_the_manual():
@@ -62,7 +62,7 @@ def init_reads_a_file_of_keys_as_people_save_it():
             swarm.write("key", "the-id\r\n\r\nthe-key \r\n".encode(encoding))
             done = swarm.run("init", "--backup", "s3://b/p", "--s3-endpoint", "s3.test",
                              "--s3-region", "r", "--backup-key", swarm.dir / "key",
-                             "--notify", "none", "--env", swarm.dir / "env")
+                             "--notify", "none", "--encrypt", "off", "--env", swarm.dir / "env")
             keys = {base64.b64decode(secret["Spec"]["Data"]) for secret in swarm.state["secrets"]
                     if "_backup_" in secret["Spec"]["Name"]}
             if encoding == "utf-8-sig":
@@ -109,7 +109,8 @@ def only_a_registrys_image_takes_the_login_along():
             yield f"{image}: {calls}"
 
 
-CHECKS = (init_knows_the_lines_of_the_shipped_file, compose_has_the_starting_settings,
+CHECKS = (init_knows_the_lines_of_the_shipped_file,
+          compose_states_only_the_read_port_of_a_swarm,
           init_reads_the_file_as_a_deployment_does, init_reads_a_file_of_keys_as_people_save_it,
           an_application_gets_the_time_limits_of_the_manual,
           init_refuses_other_answers_for_a_file_that_exists, the_stack_has_the_bounds_of_the_file,

@@ -7,8 +7,7 @@ import rotations
 import shipped
 from wording import NO_RESTARTS
 
-SHIPPED = "".join(f"{name}={value}\n" for name, value in shipped.settings().items()
-                  if not name.endswith("_IP"))
+SHIPPED = "".join(f"{name}={value}\n" for name, value in shipped.swarm_defaults().items())
 
 
 def deploy(swarm, text, words="deploy", refusal=None, **env):
@@ -17,7 +16,7 @@ def deploy(swarm, text, words="deploy", refusal=None, **env):
     return {name: service["Spec"] for name, service in swarm.services().items()}, said
 
 
-def the_shipped_file_gives_two_gateways_and_an_old_one_keeps_its_stack():
+def the_variables_choose_the_gateways_and_their_ports():
     with rotations.deployed() as swarm:
         pgpool = deploy(swarm, "")[0]["pgpool"]
         check(pgpool["Mode"] == {"Replicated": {"Replicas": 1}}
@@ -45,7 +44,7 @@ def pgpool_gets_the_passwords_as_secrets():
         swarm.write("users", "app:hUsH\n")
         stack, said = deploy(swarm, text)
         mounted = swarm.now()["pgpool"]
-        check(mounted["roles/shop"] == "shop" and mounted["pcp_pass"] == "hawser_superadmin_pass"
+        check("shop" not in mounted.values() and mounted["pcp_pass"] == "hawser_superadmin_pass"
               and mounted["pgpool_users"].startswith("hawser_pgpool_users_"), mounted)
         check("so the gateways have the superuser's password" in said, said)
         check("hUsH" not in f"{stack}{said}", "a password is shown")
@@ -54,32 +53,15 @@ def pgpool_gets_the_passwords_as_secrets():
     return ()
 
 
-def pgpool_gets_only_the_chosen_passwords():
-    both = "ROLE_SECRETS=shop,backup\nPGPOOL_USERS_FILE=users\n"
-    strict = "HA_GATEWAY_LOGINS=strict\n"
+def the_name_of_the_users_secret_confirms_no_guess():
     names = []
-    with rotations.deployed() as swarm:
-        for name in "shop", "backup":
-            swarm.add("secrets", {"Name": name})
-        swarm.add("secrets", {"Name": "hawser_password_wiki",
-                              "Labels": {"hawser.app.of": "hawser", "hawser.app": "wiki"}})
-        swarm.write("users", "app:hUsH\n")
-        for text, wanted in (("", {"shop", "backup"}), (strict, set()),
-                             ("PGPOOL_SCRAM=all\n", set()),
-                             (strict + "PGPOOL_ROLE_SECRETS=shop\n", {"shop"})):
-            said = deploy(swarm, both + text)[1]
-            mounted = swarm.now()["pgpool"]
-            check({"shop", "backup"} & set(mounted.values()) == wanted, mounted)
-            check(("hawser_password_wiki" in mounted.values()) == ("SCRAM" not in text), mounted)
-            check(("gets a copy of every password" in said) == (not text), said)
-            names.append(mounted["pgpool_users"])
-        deploy(swarm, both + "PGPOOL_ROLE_SECRETS=shp\n", refusal="shp is not in ROLE_SECRETS")
-    with rotations.deployed() as swarm:
-        swarm.write("users", "app:hUsH\n")
-        swarm.swarm_id = "another"
-        deploy(swarm, "PGPOOL_USERS_FILE=users\n")
-        check(len(set(names)) == 1 and swarm.now()["pgpool"]["pgpool_users"] not in names,
-              f"the secret's name changes, or is the same in another Swarm: {names}")
+    for swarm_id in "one", "one", "another":
+        with rotations.deployed() as swarm:
+            swarm.write("users", "app:hUsH\n")
+            swarm.swarm_id = swarm_id
+            deploy(swarm, "PGPOOL_USERS_FILE=users\n")
+            names.append(swarm.now()["pgpool"]["pgpool_users"])
+    check(names[0] == names[1] != names[2], names)
     return ()
 
 
@@ -137,7 +119,7 @@ def a_port_of_another_service_is_refused():
                  "HA_BACKUP_PORT=8432: the service b_database")):
             publish(swarm, taken)
             deploy(swarm, text, "check", refusal)
-        both = "deploy --gateway both"
+        both = "deploy --gateway both --new-cluster"
         for text, taken, wanted in (("", "", [6432, 6433, 6434]),
                                     ("", "b_pgbouncer 6434 tcp ingress", [6432, 6433]),
                                     ("PGBOUNCER_READ_PORT=6434\n", "", [6432, 6434])):
@@ -177,8 +159,8 @@ def the_plan_says_whether_haproxy_restarts():
     return ()
 
 
-CHECKS = (the_shipped_file_gives_two_gateways_and_an_old_one_keeps_its_stack,
-          pgpool_gets_only_the_chosen_passwords,
-          pgpool_gets_the_passwords_as_secrets, more_sessions_than_the_servers_allow_are_refused,
+CHECKS = (the_variables_choose_the_gateways_and_their_ports,
+          pgpool_gets_the_passwords_as_secrets, the_name_of_the_users_secret_confirms_no_guess,
+          more_sessions_than_the_servers_allow_are_refused,
           a_port_of_another_service_is_refused, the_checkout_may_have_a_space_in_its_path,
           the_plan_says_whether_haproxy_restarts)

@@ -7,8 +7,7 @@ from harness import check
 from local_gateways import INIT, with_nodes
 from member_changes import with_terminal
 
-MEMBER_LINES = ("PRIMARY_IP", "REPLICAS_IP", "WITNESS_IPS")
-WITNESS = {"database": "false", "witness": "true"}
+MEMBER_LINES = ("PRIMARY_IP", "REPLICAS_IP")
 
 
 def settings(swarm):
@@ -28,24 +27,23 @@ def with_declared_members(status):
 
 
 @contextlib.contextmanager
-def grown(before=1, third=None, **own):
-    """Yields a deployed small cluster whose file lists three members, and a new one's settings."""
+def grown(**own):
+    """Yields a deployed small cluster whose file lists three members."""
     with with_nodes("a", "b", "c") as swarm:
         swarm.healthy_status = lambda usual=swarm.healthy_status: with_declared_members(usual())
         nodes = swarm.state["nodes"]
-        nodes[2]["Spec"]["Labels"] |= third or {}
         swarm.hawser(INIT)
         new = settings(swarm)
         (swarm.dir / "env").unlink()
-        swarm.state["nodes"] = nodes[:before]
+        swarm.state["nodes"] = nodes[:1]
         swarm.hawser(INIT)
         swarm.state["configs"].clear()  # the first deployment has nothing to prove
         write_settings(swarm, settings(swarm) | own)
-        check("HA_SYNC=quorum" not in swarm.hawser("deploy"), "a small cluster gets a proposal")
+        check("smaller cluster" not in swarm.hawser("deploy"), "a small cluster gets a proposal")
         swarm.state["nodes"] = nodes
-        write_settings(swarm, settings(swarm) | {k: new[k] for k in MEMBER_LINES if k in new})
+        write_settings(swarm, settings(swarm) | {k: new[k] for k in MEMBER_LINES})
         swarm.history.clear()
-        yield swarm, new
+        yield swarm
 
 
 def deploy_at_a_terminal(swarm, typed, *words):
@@ -54,44 +52,45 @@ def deploy_at_a_terminal(swarm, typed, *words):
         "deploy", *words, "--env", swarm.dir / "env", terminal=terminal).returncode)
 
 
-def a_grown_cluster_gets_the_settings_of_a_new_one_after_its_members():
-    for before, third in (1, None), (2, WITNESS):
-        with grown(before, third) as (swarm, new):
-            status, shown = deploy_at_a_terminal(swarm, "y\n", *["--witness"] * bool(third))
-            check(status == 0 and settings(swarm) == new, f"{settings(swarm)}, {new}: {shown}")
-            first = swarm.history[0]["database"]
-            check("HA_SYNC=off" in container_spec(first)["Env"]
-                  and "192.0.2.13" in str(first["Spec"]["Labels"]), "commits wait for the copy")
-            for name in "HA_SYNC", "HA_FAILOVER", "POSTGRESQL_CONF":
-                check(swarm.variables()[name] == new[name], name)
-            check("Global" in swarm.services()["pgpool"]["Spec"]["Mode"], "too few gateways")
-            check("growing" not in str(swarm.state["configs"]), swarm.state["configs"])
+def a_grown_cluster_gets_the_gateways_of_a_new_one_after_its_members():
+    with grown() as swarm:
+        status, shown = deploy_at_a_terminal(swarm, "y\n")
+        check(status == 0 and "PGPOOL_LOCAL" in settings(swarm), f"{settings(swarm)}: {shown}")
+        first = next(each["database"] for each in swarm.history
+                     if "192.0.2.13" in str(each["database"]["Spec"]["Labels"]))
+        check("POSTGRESQL_CONF=max_connections=300" in container_spec(first)["Env"],
+              "the only primary restarts")
+        check(swarm.variables()["POSTGRESQL_CONF"] == "max_connections=350"
+              and not swarm.variables()["HA_SYNC"], swarm.variables())
+        check("Global" in swarm.services()["pgpool"]["Spec"]["Mode"], "too few gateways")
+        check("growing" not in str(swarm.state["configs"]), swarm.state["configs"])
     return ()
 
 
 def a_script_or_a_refusal_changes_no_setting_and_is_not_asked_again():
     for typed in None, "n\n":
-        with grown() as (swarm, _):
+        with grown(HA_FAILOVER="declared") as swarm:
             before = settings(swarm)
             said = deploy_at_a_terminal(swarm, typed)[1] if typed else swarm.hawser("deploy")
-            for line in "HA_SYNC=quorum", "HA_FAILOVER=auto", "PGPOOL_LOCAL=1", "connections=350":
+            for line in "HA_FAILOVER=declared: ", "PGPOOL_LOCAL=1", "connections=350":
                 check(line in said, f"no {line} in: {said}")
-            check(settings(swarm) == before and swarm.variables()["HA_SYNC"] == "off", said)
-            check("HA_SYNC=quorum" not in swarm.hawser("check"), "the owner is asked again")
+            check(settings(swarm) == before, said)
+            check("PGPOOL_LOCAL" not in swarm.hawser("check"), "the owner is asked again")
     return ()
 
 
 def growth_keeps_the_owners_choices_and_survives_an_interruption():
     conf = "work_mem=8MB|max_connections=%d|my.key=hUsH"
-    with grown(HA_SYNC="off", POSTGRESQL_CONF=conf % 300) as (swarm, new):
+    with grown(HA_SYNC="off", POSTGRESQL_CONF=conf % 300) as swarm:
+        before = settings(swarm)
         swarm.update_state = "paused"
         check(deploy_at_a_terminal(swarm, "y\n", "--wait")[0] == 1, "it was not interrupted")
-        check(settings(swarm)["HA_FAILOVER"] == "declared", settings(swarm))
+        check(settings(swarm) == before, settings(swarm))
         swarm.update_state = "completed"
         check("hUsH" not in swarm.hawser("check"), "a value of POSTGRESQL_CONF is shown")
         status, shown = deploy_at_a_terminal(swarm, "y\n")
-        check(status == 0 and settings(swarm) == new | {
-            "HA_SYNC": "off", "POSTGRESQL_CONF": conf % 350}, shown)
+        check(status == 0 and settings(swarm) == before | {
+            "PGPOOL_LOCAL": "1", "POSTGRESQL_CONF": conf % 350}, shown)
     return ()
 
 
@@ -128,7 +127,7 @@ def distribute_accepts_a_new_host_key_and_explains_a_changed_one():
     return ()
 
 
-CHECKS = (a_grown_cluster_gets_the_settings_of_a_new_one_after_its_members,
+CHECKS = (a_grown_cluster_gets_the_gateways_of_a_new_one_after_its_members,
           a_script_or_a_refusal_changes_no_setting_and_is_not_asked_again,
           growth_keeps_the_owners_choices_and_survives_an_interruption,
           a_node_of_another_processor_is_refused_with_both_types,

@@ -238,32 +238,29 @@ def the_plan_names_networks_and_bounds():
         check("options of the service" not in said, said)
 
 
-def init_writes_the_members_and_the_starting_settings():
-    with docker_model.Engine(2, has_secrets=False) as swarm:
+def init_writes_only_the_members():
+    with docker_model.Engine(2, has_secrets=False, is_new=True) as swarm:
         swarm.add_node(3, database="false", witness="true")
         swarm.answer_of_task = lambda service, _: (
             "failed", "exit (65)") if service["Spec"]["Name"].endswith("_machines") else None
         done = swarm.run("init", "--backup", "none", "--notify", "none", "--env", swarm.dir / "env")
+        check(done.returncode == 0 and (swarm.dir / "env").read_text() == MEMBERS, done.stderr)
+        yield from says(done.stderr, "PGPOOL_NUM_INIT_CHILDREN=100 ", "PGPOOL_ENDPOINT_MODE=dnsrr")
+
+
+def init_keeps_the_owners_lines_of_the_example_file():
+    with docker_model.Engine(3, has_secrets=False, is_new=True) as swarm:
+        swarm.answer_of_task = lambda service, _: (
+            "failed", "exit (64)") if service["Spec"]["Name"].endswith("_machines") else None
+        swarm.state["nodes"][0]["Status"]["Addr"] = "192.0.2.21"  # not the example's
+        file, own = swarm.dir / "env", "PGBACKREST_REPO1_RETENTION_FULL=4\n"
+        file.write_text(read(f"{ROOT}/deploy/hawser.env") + own)
+        done = swarm.run("init", "--backup", "none", "--notify", "none", "--env", file)
         check(done.returncode == 0, done.stderr)
-        yield from says((swarm.dir / "env").read_text(), MEMBERS, "HA_SYNC=on\n",
-                        "PGPOOL_NUM_INIT_CHILDREN=100\n", "PGPOOL_ENDPOINT_MODE=dnsrr\n")
+        yield from says(file.read_text(), f"{own}PRIMARY_IP=192.0.2.21\n")
 
 
-def init_keeps_a_week_unless_the_owner_has_a_retention():
-    for own in "", "PGBACKREST_REPO1_RETENTION_FULL=4\n":
-        with docker_model.Engine(3, has_secrets=False) as swarm:
-            swarm.answer_of_task = lambda service, _: (
-                "failed", "exit (64)") if service["Spec"]["Name"].endswith("_machines") else None
-            swarm.state["nodes"][0]["Status"]["Addr"] = "192.0.2.21"  # not the example's
-            file = swarm.dir / "env"
-            file.write_text(read(f"{ROOT}/deploy/hawser.env") + own)
-            done = swarm.run("init", "--backup", "none", "--notify", "none", "--env", file)
-            check(done.returncode == 0 and "HA_SYNC=quorum" in file.read_text(), done.stderr)
-            if ("HA_BACKUP_KEEP=7d" in file.read_text()) == bool(own):
-                yield file.read_text()
-
-
-CHECKS = (init_keeps_a_week_unless_the_owner_has_a_retention,
+CHECKS = (init_keeps_the_owners_lines_of_the_example_file,
           a_moved_tag_is_rolled_out_and_the_printed_command_goes_back,
           a_node_without_the_new_content_stops_an_update_and_no_emergency,
           a_deployment_of_each_nodes_own_build_is_repeated_before_its_tasks_are_replaced,
@@ -276,4 +273,4 @@ CHECKS = (init_keeps_a_week_unless_the_owner_has_a_retention,
           a_survey_that_is_cut_short_or_times_out_refuses_the_deployment,
           an_update_that_breaks_off_at_any_step_can_be_repeated,
           docker_reads_no_file_of_this_machine, a_restart_waits_for_a_standby_that_replays,
-          the_plan_names_networks_and_bounds, init_writes_the_members_and_the_starting_settings)
+          the_plan_names_networks_and_bounds, init_writes_only_the_members)

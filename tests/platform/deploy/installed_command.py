@@ -173,7 +173,7 @@ def with_several_stacks_the_user_names_one():
                          "hawser --stack shop secrets")
         swarm.shell("echo HA_SYNC=on >>../shop.env; STACK=shop hawser secrets\n"
                     "hawser --stack=shop deploy; hawser --stack hawser deploy")
-        wanted = {"shop": ("on", "hawser --stack shop"), "hawser": ("off", "hawser")}
+        wanted = {"shop": ("on", "hawser --stack shop"), "hawser": ("", "hawser")}
         yield from (f"{stack}: {got}" for stack in wanted if wanted[stack] != (got := tuple(
             swarm.variables(stack)[name] for name in ("HA_SYNC", "HAWSER_COMMAND"))))
 
@@ -246,7 +246,7 @@ def a_deployment_keeps_what_another_manager_has_deployed():
         swarm.shell(f"{add('HA_LOG_LEVEL=debug')}; hawser deploy", 2)
         swarm.shell("hawser deploy")
         got = [swarm.variables()[name] for name in ("HA_SYNC", "HA_LOG_LEVEL", "HA_LEASE_MS")]
-        check(got == ["on", "debug", "2000"], got)
+        check(got == ["on", "debug", ""], got)
         yield from lacks(swarm.settings(2).read_text(), "# my comment")
         said = swarm.shell(f"{add('HA_SYNC=quorum')}; hawser deploy", 3, 1)
         yield from lacks(said, "HA_SYNC=on", "HA_SYNC=quorum")

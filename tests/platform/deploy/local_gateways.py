@@ -33,8 +33,8 @@ class Swarm(rotations.Swarm):
 
 
 @contextlib.contextmanager
-def with_nodes(*ids):
-    with Swarm(len(ids), has_secrets=False) as swarm:
+def with_nodes(*ids, is_new=True):
+    with Swarm(len(ids), has_secrets=False, is_new=is_new) as swarm:
         for node, beginning in zip(swarm.state["nodes"], ids):
             node["ID"] = beginning + node["ID"][len(beginning):]
         swarm.answer_of_task = lambda service, _: (
@@ -42,13 +42,13 @@ def with_nodes(*ids):
         yield swarm
 
 
-def init_gives_each_database_node_its_own_name():
+def the_first_deployment_gives_each_database_node_its_own_name():
     with with_nodes("aaax", "abby", "cbcz") as swarm:
         swarm.hawser(INIT)
-        text = (swarm.dir / "env").read_text()
-        check("PGPOOL_LOCAL=3\n" in text and "max_connections=350\n" in text, text)
-        check("PGPOOL_REPLICAS=2\n" in text, "HAProxy, or PGPOOL_LOCAL=off, would get one gateway")
-        check("the same host name" not in swarm.hawser("deploy"), "a name is shared")
+        said = swarm.hawser("deploy")
+        check("PGPOOL_LOCAL=3 " in said and "max_connections=350 " in said, said)
+        check("PGPOOL_REPLICAS=2 " in said, "HAProxy, or PGPOOL_LOCAL=off, would get one gateway")
+        check("the same host name" not in said, "a name is shared")
         host = "pg-{{slice .Node.ID 2 3}}.hawser-apps"
         spec = swarm.services()["pgpool"]["Spec"]
         check(swarm.task("pgpool")["Hostname"] == host and spec["Mode"] == {"Global": {}}
@@ -76,14 +76,13 @@ def any_stack_has_names_for_a_url_and_a_certificate():
         host = docker_model.container_spec(swarm.services(stack)["pgpool"])["Hostname"]
         check(re.fullmatch(r"pg-{{.*}}\.[a-z0-9-]{6,15}", host), host)
     with with_nodes("a", "b", "c") as swarm:
-        swarm.hawser(INIT, PGPOOL_REPLICAS="2")
-        check("PGPOOL_LOCAL" not in (swarm.dir / "env").read_text(), "the owner's choice is lost")
+        check("PGPOOL_LOCAL" not in swarm.hawser(INIT, PGPOOL_REPLICAS="2"), "a choice is lost")
     return ()
 
 
 def an_existing_stack_moves_over_and_back_only_with_consent():
     members = "PRIMARY_IP=192.0.2.11\nREPLICAS_IP=192.0.2.12,192.0.2.13\n"
-    with with_nodes("a", "b", "c") as swarm:
+    with with_nodes("a", "b", "c", is_new=False) as swarm:
         swarm.write("env", members + SMALL)
         for words in "secrets", "deploy", "app add shop":
             swarm.hawser(words)
@@ -124,6 +123,6 @@ def the_job_joins_no_network_on_engines_that_leave_its_task():
 
 CHECKS = (a_pool_without_a_subnet_for_the_second_network_is_named,
           the_job_joins_no_network_on_engines_that_leave_its_task,
-          init_gives_each_database_node_its_own_name,
+          the_first_deployment_gives_each_database_node_its_own_name,
           any_stack_has_names_for_a_url_and_a_certificate,
           an_existing_stack_moves_over_and_back_only_with_consent)

@@ -149,7 +149,8 @@ def only_release_files_of_a_later_major_start_an_upgrade():
         (place / "upgrade.Dockerfile").touch()
         check("loaded" not in agents.did("upgrade", "upgrade"), "it has loaded images")
         check(named(swarm) == [OLD], named(swarm))
-        agents.did(f"upgrade {swarm.dir}/release-2 --check", "build", BOTH, "upgrade 18 --check")
+        agents.did(f"upgrade {swarm.dir}/release-2 --check --force", "build", BOTH,
+                   "upgrade 18 --check --force")
         agents.did("upgrade", "upgrade")
         (release_files(swarm, 5, suffix="-pg19") / "upgrade.Dockerfile").touch()
         agents.did("upgrade", refusal="upgrade --undo")
@@ -160,8 +161,8 @@ def a_directory_of_release_files_can_be_named():
         plain, swarm.program = release_files(swarm, 3), f"{ROOT}/deploy/hawser"
         agents.did(f"upgrade {plain}", refusal="--postgres")
         agents.did(f"upgrade {swarm.dir}/missing", refusal="upgrade DIRECTORY")
-        yield from says(agents.did(f"upgrade {swarm.dir}/release-2 --check", "build", BOTH,
-                                   "upgrade 18 --check"), "release-2")
+        yield from says(agents.did(f"upgrade {swarm.dir}/release-2 --check --force", "build", BOTH,
+                                   "upgrade 18 --check --force"), "release-2")
 
 
 def an_upgrade_that_breaks_off_at_any_step_can_be_repeated():
@@ -192,7 +193,7 @@ def an_upgrade_that_breaks_off_at_any_step_can_be_repeated():
 
 def an_upgrade_is_undone_until_the_data_is_converted():
     with ready() as (swarm, agents):
-        agents.did("upgrade --check", "build", BOTH, "upgrade 18 --check")
+        agents.did("upgrade --check --force", "build", BOTH, "upgrade 18 --check --force")
         agents.did("upgrade --finish", refusal="upgrade --undo")
         agents.did("upgrade --undo", OLD)
         agents.did("upgrade 18 --hold --mode copy", "build", BOTH, "upgrade 18 --check --mode copy",
@@ -247,7 +248,7 @@ def the_old_version_stays_until_the_standbys_and_a_backup_have_the_new_data():
 
 def a_check_that_was_interrupted_ends_before_the_next_one():
     with ready() as (swarm, agents):
-        agents.did("upgrade --check", "build", BOTH, "upgrade 18 --check")
+        agents.did("upgrade --check --force", "build", BOTH, "upgrade 18 --check --force")
         agents.upgrade = {"from": 17, "to": 18, "goal": "check", "has_way_back": True}
         looks = []
 

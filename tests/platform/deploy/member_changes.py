@@ -1,8 +1,8 @@
 """deploy/hawser with another list of members: what is lost, the question, and who may found."""
 import json
 import os
+import re
 
-from harness import only_full
 from stack_files import THERE, hawser_on_a_swarm
 
 NO_FAILOVER = "n3, failover will not be possible"
@@ -32,7 +32,7 @@ def stack_of(*numbers, silent=(), keeper=None, cluster_id="c1"):
                     "DEPLOYED": "the stack is deployed\n"}
 
 
-def a_removal_says_what_is_lost_and_a_script_goes_on():
+def a_removal_says_what_is_lost():
     for text, stack, wanted in (
             (listing(1, 2), stack_of(1, 2, 3, keeper=3),
              [saved_commits(3), copies_left(3, 2), NO_FAILOVER]),
@@ -47,9 +47,9 @@ def a_removal_says_what_is_lost_and_a_script_goes_on():
             (listing(1, 3), stack_of(1, 2, keeper=2), [saved_commits(2)]),
             (listing(1, 3), stack_of(1, 2), []),
             (listing(1, 2), stack_of(1, 2, 3) | {"JSON": ""}, ["192.0.2.13 will be removed"])):
-        got, said = hawser_on_a_swarm(text, "deploy", **stack)
+        got, said = hawser_on_a_swarm(text, "deploy", "--force", **stack)
         lines = [x for x in said.splitlines() if "Without n" in x or " will be removed " in x]
-        if (got != 0 or "is deployed" not in said or "Really" in said or len(lines) != len(wanted)
+        if (got != 0 or "is deployed" not in said or len(lines) != len(wanted)
                 or any(w not in x for w, x in zip(wanted, lines))):
             yield f"{text}{wanted}: {got}: {lines}: {said[-600:]}"
         if ("hawser rotate cluster" in said) == ("READER_IPS" in text):  # a reader stays a member
@@ -76,12 +76,12 @@ def at_a_terminal(typed, words, before=(1, 2, 3), **more):
     """-> the exit status, whether it asked, and whether it deployed"""
     (got, _), shown = with_terminal(typed, lambda terminal: hawser_on_a_swarm(
         listing(1, 2), *words.split(), terminal=terminal, **stack_of(*before), **more))
-    return got, "Really" in shown, "is deployed" in shown
+    return got, "[y/N]" in shown, "is deployed" in shown
 
 
 def a_removal_asks_at_a_terminal():
     for *case, wanted in (("y\n", "deploy", (0, True, True)), ("n\n", "deploy", (1, True, False)),
-                          ("\n", "deploy", (1, True, False)),
+                          ("\n", "deploy", (1, True, False)), ("\x04", "deploy", (1, True, False)),
                           ("", "deploy --force", (0, False, True)),
                           ("", "check", (0, False, False)),
                           ("", "deploy", (1, 3), (0, False, True))):
@@ -89,23 +89,21 @@ def a_removal_asks_at_a_terminal():
             yield f"{case}: {got}"
 
 
-def a_weaker_policy_asks_at_a_terminal_and_a_script_goes_on():
+def a_weaker_policy_asks_at_a_terminal():
     for typed, variable, wanted in (("n\n", "HA_SYNC=quorum", (1, True, False)),
                                     ("y\n", "HA_BACKUP=/b", (0, True, True)),
                                     ("", "HA_SYNC=off", (0, False, True))):
         got = at_a_terminal(typed, "deploy", (1, 2), ENV=listing(1, 2) + variable, MEMBER="c1")
         if got != wanted:
             yield f"{variable}: {got}"
-    got, said = hawser_on_a_swarm(listing(1, 2), "deploy", **stack_of(1, 2), MEMBER="c1",
-                                  ENV=listing(1, 2) + "HA_BACKUP=/b")
-    if got != 0 or "stops backups" not in said or "is deployed" not in said:
-        yield f"{got}: {said[-900:]}"
 
 
-@only_full
-def a_script_with_a_terminal_goes_on_without_an_answer():
-    if (got := at_a_terminal("", "deploy")) != (0, True, True):
-        yield str(got)
+def a_script_is_refused_and_gets_the_complete_command():
+    for stack in stack_of(1, 2, 3), stack_of(1, 2) | {"ENV": listing(1, 2) + "HA_BACKUP=/b"}:
+        got, said = hawser_on_a_swarm(listing(1, 2), "deploy", "--wait", **stack, TZ="UTC")
+        if got != 1 or "is deployed" in said or not re.search(
+                r"run: TZ=UTC \S+/hawser deploy --wait --env \S+ --force\n", said):
+            yield f"{got}: {said[-900:]}"
 
 
 def a_new_list_founds_no_cluster_beside_silent_members():
@@ -122,7 +120,7 @@ def a_new_list_founds_no_cluster_beside_silent_members():
             yield f"{before} to {after}, {silent} silent: {said[-600:]}"
 
 
-CHECKS = (a_removal_says_what_is_lost_and_a_script_goes_on, a_removal_asks_at_a_terminal,
-          a_weaker_policy_asks_at_a_terminal_and_a_script_goes_on,
-          a_script_with_a_terminal_goes_on_without_an_answer,
+CHECKS = (a_removal_says_what_is_lost, a_removal_asks_at_a_terminal,
+          a_weaker_policy_asks_at_a_terminal,
+          a_script_is_refused_and_gets_the_complete_command,
           a_new_list_founds_no_cluster_beside_silent_members)

@@ -18,8 +18,9 @@ def cluster(leader, silent=None, **more):
 
 
 def a_repeated_file_brings_its_primary_back_by_a_switchover():
-    got, said = hawser_on_a_swarm(TWO, "deploy", **RUNNING, JSON=cluster(2), AFTER=cluster(2),
-                                  MOVED=cluster(1), ARGS="declare 192.0.2.12")
+    text = TWO + "HA_FAILOVER=declared\n"
+    got, said = hawser_on_a_swarm(text, "deploy", **RUNNING | {"SETTINGS": text}, JSON=cluster(2),
+                                  AFTER=cluster(2), MOVED=cluster(1), ARGS="declare 192.0.2.12")
     yield from (f"there is no {wanted!r}: {got}: {said[-900:]}" for wanted in (
         SWITCHOVER, "primary 192.0.2.11, replicas 192.0.2.12, failover auto\n", "planned: 1",
         " settings unset HA_FAILOVER", "the primary accepts writes")

@@ -45,7 +45,8 @@ class Swarm:
         self.services = [
             {"ID": "database", "UpdateStatus": {"State": update}, "Spec": {
                 "Name": "s_database",
-                "Labels": {"hawser.stack": "2", "hawser.PRIMARY_IP": IPS[0]},
+                "Labels": {"hawser.stack": "2", "hawser.PRIMARY_IP": IPS[0],
+                           "hawser.defaults": "1"},
                 "EndpointSpec": {"Ports": [
                     {"PublishedPort": 5432, "TargetPort": 5432, "PublishMode": "host"}]},
                 "TaskTemplate": {"ContainerSpec": {
@@ -144,14 +145,15 @@ def a_newer_digest_and_an_edited_stack_file_restart_too():
 
 def each_weakening_is_named_and_its_reverse_is_not():
     for name, strong, weak in (
-            ("HA_SYNC", "strict", "quorum"), ("HA_SYNC", "on", "off"), ("HA_SYNC_COUNT", "2", ""),
-            ("HA_FAILOVER", "auto", "declared"), ("HA_MAX_LAG", "16MB", "1GB"),
+            ("HA_SYNC_COUNT", "2", ""), ("HA_MAX_LAG", "16MB", "1GB"),
+            ("HA_STATEMENT_RESERVE", "", "off"), ("HA_FAILOVER_SLOTS", "", "requested"),
             ("HA_MAX_LAG", "1GB", "0"), ("HA_LAST_MILE", "", "0"), ("HA_BACKUP", "/b", ""),
             ("HA_BACKUP_EVERY", "1h", ""), ("HA_BACKUP_EVERY", "", "0"),
             ("HA_BACKUP_DRILL_EVERY", "", "0"), ("HA_BACKUP_VERIFY_EVERY", "7d", ""),
-            ("HA_BACKUP_KEEP", "10", ""), ("HA_BACKUP_KEEP", "30d", "7d"),
+            ("HA_BACKUP_KEEP", "30d", ""), ("HA_BACKUP_KEEP", "", "2"),
+            ("HA_BACKUP_KEEP", "9", "3"),
             ("HA_WEBHOOK_URL", "https://h", ""), ("HA_HOOKS", "/h", ""),
-            ("HA_STANDBY_READS", "fresh", ""), ("HA_CLIENT_TLS", "required", "optional"),
+            ("HA_STANDBY_READS", "", "any"), ("HA_CLIENT_TLS", "required", "optional"),
             ("HA_LOCAL_AUTH", "", "trust"), ("HA_SOURCE_SSLMODE", "", "require"),
             ("HA_SCRUB_EVERY", "7d", "0"), ("POSTGRESQL_CONF", "archive_command=x", "")):
         for had, wanted, is_named in (strong, weak, True), (weak, strong, False):

@@ -79,7 +79,8 @@ def a_rotation_is_safe_at_each_step_and_goes_on_after_any():
         swarm.hawser("rotate pooler")
         yield from faults_of_order(list(swarm.states()))
         swarm.remove_stack()
-        swarm.volumes = ["hawser_database"]
+        swarm.answer_of_task = lambda service, _: (  # the volumes have a member's state
+            "failed", "exit (4)") if service["Spec"]["Name"].endswith("_volumes") else None
         swarm.hawser("deploy --witness")
         for state in list(swarm.states())[-2:]:
             check(str(state) == str(first).replace(OLD, NEW), f"in the end: {state}")

@@ -58,6 +58,7 @@ class Situation(docker_model.Engine):
             self.add("secrets", {"Name": name})
         for name in given.get("NO_SECRETS", "").split():
             self.state["secrets"].remove(self.find("secrets", name))
+        self.add_plain_defaults("shop")
         for name in "mine", "older", "far/away", "192.0.2.1:5000/hawser-database":
             self.add_image(name)
         if "NEWEST" in given:
@@ -98,6 +99,8 @@ class Situation(docker_model.Engine):
         return ("rejected", "") if lines and name.endswith("volumes") else None
 
     def note_deployment(self, services):
+        if "database" not in services:  # the firewall comes first
+            return
         job = dict(entry.split("=", 1) for entry in container_spec(services["declare"])["Env"]) \
             if "declare" in services else {}
         cluster = services["database"]["Spec"]["Labels"]["hawser.HA_CLUSTER_ID"]

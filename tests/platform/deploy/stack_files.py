@@ -329,8 +329,8 @@ def a_file_that_would_move_the_primary_is_drift():
 
 def a_changed_declaration_names_the_primary_of_the_file():
     """Tasks with another HA_FAILOVER declare their whole environment, its primary included."""
-    running = ("PRIMARY_IP=192.0.2.12\nREPLICAS_IP=192.0.2.11\nHA_FAILOVER=declared\n"
-               "HA_LEASE_MS=2000\nHA_MAX_LAG=16MB\nHA_SYNC=off\n")
+    running = ("PRIMARY_IP=192.0.2.12\nREPLICAS_IP=192.0.2.11\nHA_LEASE_MS=2000\n"
+               "HA_MAX_LAG=16MB\n")
     for line, wanted in (("", "192.0.2.12"), ("TZ=UTC", "192.0.2.12"),
                          ("HA_FAILOVER=auto", "192.0.2.11"), ("HA_SYNC_COUNT=1", "192.0.2.11")):
         said = hawser_on_a_swarm(f"{RIGHT}REPLICAS_IP=192.0.2.12\n{line}\n", "check", "--print",

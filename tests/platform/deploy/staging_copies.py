@@ -1,6 +1,4 @@
 """A restore under another stack name, and a deployment after the loss of all volumes."""
-import os
-import pty
 import shutil
 
 import app_secrets
@@ -100,32 +98,34 @@ def a_saved_file_gives_its_receivers_only_to_the_same_stack():
                 yield f"the file of {stack} is for another stack"
 
 
-def answered(swarm, answer):
-    ours, theirs = pty.openpty()
-    os.write(ours, f"{answer}\n".encode())
-    done = swarm.run("deploy", "--env", swarm.dir / "env", terminal=theirs)
-    os.close(theirs)
-    os.close(ours)
-    return done.returncode
-
-
 def lost_volumes_lead_to_the_backups():
     with rotations.Swarm(has_secrets=False) as swarm:
         prepare(swarm, "")
         swarm.hawser("deploy")
         swarm.clusters = table((OLD, "hawser"), (OTHER, "staging"))
-        swarm.remove_stack()
-        check(answered(swarm, "n") == 1 and not swarm.services(), "it has deployed all the same")
-        check(answered(swarm, "y") == 0 and swarm.services(), "the consent is ignored")
-        for words in "deploy", "deploy --new-cluster":
-            swarm.remove_stack()
-            said = swarm.hawser(words)
-            check(f"restore --cluster {OLD} --latest" in said and "731 MB" in said
-                  and OTHER not in said, said)
+        for is_remembered in True, False:
+            for words, refusal in ("deploy --force", "--new-cluster"), ("deploy --new-cluster", ""):
+                swarm.remove_stack()
+                said = swarm.hawser(words, refusal)
+                check(f"restore --cluster {OLD} --latest" in said and "731 MB" in said
+                      and OTHER not in said and bool(swarm.services()) != bool(refusal), said)
+            if is_remembered:
+                swarm.state["configs"].remove(swarm.find("configs", "hawser_cluster"))
         swarm.remove_stack()
         swarm.answer_of_task = lambda service, _: (
             "failed", "exit (1)") if service["Spec"]["Name"].endswith("_clusters") else None
-        check(f"--cluster {OLD}" in swarm.hawser("deploy"), "an unreadable repository is silent")
+        swarm.hawser("deploy", f"--cluster {OLD}")
+    return ()
+
+
+def agents_that_wait_are_told_to_create_the_cluster_only_on_request():
+    for words, refusal in ("deploy", "an earlier one might exist"), ("deploy --new-cluster", None):
+        with rotations.Swarm(has_secrets=False) as swarm:
+            prepare(swarm, "")
+            swarm.healthy_status = lambda swarm=swarm, usual=swarm.healthy_status: (
+                usual() if "create-cluster --force" in swarm.typed()
+                else {"notice": {"code": "awaits_cluster"}})
+            swarm.hawser(words, refusal, **{"BASH_FUNC_sleep%%": "() { ((SECONDS += 20)); }"})
     return ()
 
 
@@ -161,7 +161,7 @@ class Apps(app_secrets.Swarm):
 
 def an_existing_role_is_adopted_before_it_gets_secrets():
     with Apps(3, has_secrets=False) as swarm:
-        prepare(swarm, "PGPOOL_SCRAM=all\n")
+        prepare(swarm, "")
         swarm.hawser("deploy")
         swarm.has_roles, swarm.outcome = True, 4
         swarm.hawser("app add shop", "Choose another name")
@@ -202,5 +202,6 @@ CHECKS = (a_copy_beside_production_never_gets_its_receivers,
           on_other_machines_only_the_same_stack_keeps_the_receivers,
           a_saved_file_gives_its_receivers_only_to_the_same_stack,
           lost_volumes_lead_to_the_backups, a_restore_lists_the_clusters_of_its_repository,
+          agents_that_wait_are_told_to_create_the_cluster_only_on_request,
           an_existing_role_is_adopted_before_it_gets_secrets,
           a_swap_names_the_services_of_the_application)

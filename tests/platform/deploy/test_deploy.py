@@ -7,7 +7,7 @@ MODULES = collect.modules(__file__, "*.py")
 # The others deploy on the model, which takes minutes in all.
 OF_FILES = ("env_py", "first_hour", "mistakes", "plans", "spellings", "stack_files", "tables")
 # Of these slow files, CI runs only so many checks, from the start of CHECKS. The rest are wide.
-N_IN_CI = {"app_secrets": 2, "encryption": 1, "gateway_services": 2, "growth": 1,
+N_IN_CI = {"app_secrets": 2, "defaults": 2, "encryption": 1, "gateway_services": 2, "growth": 1,
            "image_updates": 3, "installed_command": 3, "local_gateways": 1, "major_upgrades": 1,
            "migrations": 2, "removed_variables": 1, "rollbacks": 3, "staging_copies": 0}
 

@@ -12,11 +12,11 @@ def in_zone(zone):
             '|| command readlink "$@"; }'}
 
 
-def init_records_the_zone_for_all_managers_and_members():
+def a_stack_has_one_zone_for_all_managers_and_members():
     with with_nodes("a", "b", "c") as swarm:
         swarm.state["nodes"][-1]["Spec"]["Labels"] = {"database": "false", "witness": "true"}
-        swarm.hawser(INIT, **in_zone("Asia/Kolkata"))
-        swarm.hawser("deploy --witness")
+        swarm.hawser(INIT)
+        swarm.hawser("deploy --witness", **in_zone("Asia/Kolkata"))
         for service in "database", "witness":
             if swarm.variables(service).get("HACTL_TZ") != "Asia/Kolkata":
                 yield f"{service} has {swarm.variables(service)}"
@@ -27,10 +27,10 @@ def init_records_the_zone_for_all_managers_and_members():
             yield f"a manager in another zone: {said}"
 
 
-def init_records_utc_for_a_zone_that_the_image_lacks():
+def a_stack_gets_utc_for_a_zone_that_the_image_lacks():
     with with_nodes("a", "b", "c") as swarm:
         said = swarm.hawser(INIT, **in_zone("Mars/Olympus"))
-        if "HACTL_TZ=Etc/UTC\n" not in (swarm.dir / "env").read_text() or "HACTL_TZ" not in said:
+        if "HACTL_TZ=Etc/UTC" not in said:
             yield said
 
 
@@ -43,6 +43,6 @@ def an_installation_without_a_zone_keeps_that_of_the_manager():
             yield "the containers get a zone that nobody has chosen"
 
 
-CHECKS = (init_records_the_zone_for_all_managers_and_members,
-          init_records_utc_for_a_zone_that_the_image_lacks,
+CHECKS = (a_stack_has_one_zone_for_all_managers_and_members,
+          a_stack_gets_utc_for_a_zone_that_the_image_lacks,
           an_installation_without_a_zone_keeps_that_of_the_manager)

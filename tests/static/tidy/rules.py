@@ -68,6 +68,7 @@ ARROWS = {
     "tools/hadeploy": ["base/", "tools/hadeploy/", "tools/hactl/", "agent/core/io/rules.h",
                        "agent/core/io/gateway_facts.h", "agent/config/", "trust/subject.h",
                        "store/document/document_mask.h", "agent/events/notify/request.h",
+                       "store/document/tag.h", "store/state/defaults.h", "store/state/sync.h",
                        "agent/postgres/sql/pg_query.h"],
     "tools/habackup": ["base/", "tools/habackup/", "agent/postgres/wal/pg_wal.h",
                        "agent/postgres/wal/pg_wal_end.h", "agent/postgres/sql/pg_pins.h",

@@ -17,32 +17,6 @@ prepare_as_deployed(struct deployment *d)
     prepare_deployment(d);
 }
 
-static bool
-is_file_deployed(const struct deployment *d)
-{
-    return same(stack_deployed_file(service_of(d, "database")), d->kept);
-}
-
-/* The stack is deployed again, and only Pgpool-II may restart for that. */
-static void
-refuse_other_changes(struct deployment *d)
-{
-    restore_keep(d);
-    check_gateways(d);
-    d->plan = plan_make(&d->swarm, stack_make(d));
-    if (d->swarm.tasks == NULL) {
-        survey_refuse(d->survey_failure);
-    }
-    if (!is_file_deployed(d) || d->plan.restarts.n > list_has(d->plan.restarts, "pgpool") ||
-        d->plan.added.n > 0) {
-        DIE("%s, or a file or secret that it refers to, has changes that are not deployed yet. "
-            "Nothing was changed. First run: %s",
-            request.env_file,
-            command_line("deploy --wait"));
-    }
-    end_if_faulty();
-}
-
 /* On the stack's network, where a session is a session on one server. */
 static const char *
 port_for_applications(const char *gateway)
@@ -93,14 +67,6 @@ advise_to_save(void)
     }
 }
 
-/* The file may have the setting before the gateways do. */
-static bool
-keeps_copies(const struct deployment *d)
-{
-    return same(list_item(d->gateways, 0), "pgpool") &&
-           !same(text_of(variables_of(service_of(d, "pgpool")), "PGPOOL_SCRAM"), "all");
-}
-
 void
 decide_add_app(struct deployment *d)
 {
@@ -112,9 +78,6 @@ decide_add_app(struct deployment *d)
         DIE("app add %s: that name is reserved", name);
     }
     demand_stack(d);
-    if (keeps_copies(d)) {
-        refuse_other_changes(d);
-    }
     STEP(need_release_session);
     STEP(check_app_options, name);
     if (!list_has(applications(d), name)) {
@@ -124,9 +87,6 @@ decide_add_app(struct deployment *d)
     STEP(alter_app, name);
     STEP(end_session);
     STEP(renew_url, name, port_for_applications(gateway));
-    if (keeps_copies(d)) {
-        STEP(admit_apps);
-    }
     TELL("say the role %s owns the database %s. Its password is in the Docker secret %s%s",
          name,
          name,
@@ -137,18 +97,6 @@ decide_add_app(struct deployment *d)
          name,
          local_is_on(d) ? local_network() : of_stack("default"),
          port_for_applications(gateway));
-}
-
-/* Without the job, which could move the primary. */
-void
-decide_admit_apps(struct deployment *d)
-{
-    prepare_as_deployed(d);
-    refuse_other_changes(d);
-    deploy_stage(d);
-    records_forget();
-    STEP(deploy_all_quietly);
-    STEP(wait_updated, "pgpool", "running");
 }
 
 /* An interrupted `password --new` may have left only the copies. */
@@ -244,6 +192,20 @@ decide_use_app(struct deployment *d)
     }
 }
 
+/* Applications depend on the defaults of this stack, and other machines would get other ones. */
+static void
+write_saved_file(const struct deployment *d, struct list secrets)
+{
+    STEP(write_saved_file,
+         text_or(request.save, request.name),
+         status_cluster(d->status),
+         list_join(env_list("PRIMARY_IP REPLICAS_IP"), " "),
+         list_join(secrets, " "),
+         defaults_as_lines(d,
+                           "PGPOOL_REPLICAS PGPOOL_READ_PORT PGPOOL_NETWORK_PORT PGPOOL_LOCAL "
+                           "PGPOOL_NUM_INIT_CHILDREN POSTGRESQL_CONF HACTL_TZ"));
+}
+
 void
 decide_save(struct deployment *d)
 {
@@ -254,7 +216,7 @@ decide_save(struct deployment *d)
         DIE("the stack %s is not running. Deploy it first, then run this command again",
             env_get("STACK"));
     }
-    if (!is_file_deployed(d)) {
+    if (!same(stack_deployed_file(service_of(d, "database")), d->kept)) {
         TELL("warn %s has changes that are not deployed yet. The saved file includes these changes",
              request.env_file);
     }
@@ -284,9 +246,21 @@ decide_save(struct deployment *d)
         list_add(&secrets, has_secret(d, url) ? url : "");
         list_add(&secrets, of_stack(format("password_%s", role)));
     }
-    STEP(write_saved_file,
-         request.name,
-         status_cluster(d->status),
-         list_join(env_list("PRIMARY_IP REPLICAS_IP"), " "),
-         list_join(secrets, " "));
+    write_saved_file(d, secrets);
+}
+
+/* For `init --save`. The file has no cluster yet, so a restore takes the repository's only one. */
+void
+decide_save_first(struct deployment *d)
+{
+    prepare_as_deployed(d);
+    struct list secrets = env_list("NOTIFY_SECRET WEBHOOK_SECRET ROLE_SECRETS");
+
+    for (const struct docker_secret *s = d->secret; s < d->secret + SECRETS; s++) {
+        list_add(&secrets, env_get(s->variable));
+    }
+    EACH_IN(item, env_list("HAWSER_SECRETS")) {
+        list_add(&secrets, strchr(item, '=') + 1);
+    }
+    write_saved_file(d, secrets);
 }

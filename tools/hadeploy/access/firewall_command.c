@@ -20,9 +20,9 @@ print_lists(const struct deployment *d)
 }
 
 static void
-write_variable(const char *name, const char *value)
+write_variable(const struct deployment *d, const char *name, const char *value)
 {
-    if (env_is_set(name) && *env_place(name) == '\0') {
+    if (env_is_set(name) && *env_place(name) == '\0' && !list_has(d->defaulted, name)) {
         DIE("%s is set in the environment, which takes precedence over %s. Unset it, then run this "
             "command again",
             name,
@@ -61,7 +61,7 @@ change_networks(const struct deployment *d)
     }
     const char *value = list_join(wanted, ",");
 
-    write_variable(FIREWALL_ALLOW, value);
+    write_variable(d, FIREWALL_ALLOW, value);
     if (!firewall_runs(d)) {
         TELL("say the firewall is not running, so this list is not in effect yet. To turn the "
              "firewall on, run: %s",
@@ -83,7 +83,7 @@ switch_firewall(const struct deployment *d)
 {
     const bool is_on = request.command == CMD_FIREWALL_ON;
 
-    write_variable(FIREWALL_SWITCH, is_on ? "on" : "off");
+    write_variable(d, FIREWALL_SWITCH, is_on ? "on" : "off");
     if (stack_runs(d)) {
         STEP(deploy_changed_file);
     } else if (is_on) {

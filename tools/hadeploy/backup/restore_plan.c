@@ -47,7 +47,7 @@ restore_suffix(void)
     return matches(volume_name(), SUFFIX "[0-9]{8}-[0-9]{6}$") ? suffix : "";
 }
 
-void
+static void
 restore_keep(const struct deployment *d)
 {
     EACH_IN(name, split(RESTORE_VARIABLES)) {

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/hactl/common/typed_time.h"
+#include "store/state/defaults.h"
 #include "tools/hadeploy/deployment.h"
 
 #define DATABASES_MAX 5
@@ -65,7 +65,7 @@ demand_working_nodes(const struct deployment *d)
 }
 
 /* This machine comes first, if it runs a database. */
-static enum shape
+static void
 put_members(struct deployment *d)
 {
     prepare_variables(d);
@@ -99,78 +99,34 @@ put_members(struct deployment *d)
          list_join(databases, ","),
          witnesses.n > 0 ? ", and the witness on " : "",
          list_join(witnesses, ","));
-    const enum shape shape = starting_shape(n, witnesses.n);
+    const uint8_t sync = defaults_sync((struct member_counts){
+        .n_voters = (unsigned)(n + witnesses.n), .n_databases = (unsigned)n});
 
-    if (shape == WITH_WITNESS) {
+    if (sync != SYNC_OFF && n == 2) {
         TELL("warn with two databases, writes continue if one of them fails. Until it is back, new "
              "commits are stored on only one machine, and are lost if that machine's disk fails");
-    } else if (shape == FEWER_VOTERS) {
+    } else if (sync == SYNC_OFF) {
         TELL("warn no failover is possible, because a failover needs two databases and three "
              "voting members. To use a node as a witness, which only votes, run: docker node "
              "update --label-add witness=true --label-add database=false NODE");
     }
-    return shape;
 }
 
 void
 decide_list_members(struct deployment *d)
 {
-    (void)put_members(d);
-    if (local_is_on(d)) {
+    put_members(d);
+    if (local_is_on(d) && !list_has(d->defaulted, "PGPOOL_LOCAL")) {
         STEP(replace_line, "PGPOOL_LOCAL", format("%d", local_choose_position(d)));
-    }
-}
-
-/* TZ is not written, because it has more effects. PostgreSQL would take it as the default zone of
- * all sessions, which shifts what applications store in a timestamp without time zone. pgBackRest
- * would name backups by it, and refuses a name that is earlier than the last one. */
-static void
-put_time_zone(void)
-{
-    const char *zone = env_get_or("HACTL_TZ", env_get_or("TZ", request.zone));
-
-    if (typed_time_knows_zone(zone)) {
-        put_line("HACTL_TZ", zone);
-        TELL("say if you give a command a time without a time zone, it uses %s (HACTL_TZ)", zone);
-    } else {
-        put_line("HACTL_TZ", "Etc/UTC");
-        TELL("warn the name of this machine's time zone is not known, so commands use UTC if you "
-             "give them a time without a time zone. To change that, set HACTL_TZ in hawser.env to "
-             "a name such as Europe/Madrid");
     }
 }
 
 void
 decide_first_settings(struct deployment *d)
 {
-    json_t *settings = starting_settings(put_members(d));
-    /* A session costs memory in the gateway and in the server. */
-    const long long megabytes = least_memory(d) >> 20;
-    const int sessions = megabytes >= 3500 ? 100 : megabytes >= 1750 ? 50 : 32;
-    const bool has_retention = *text_of(d->extras, "PGBACKREST_REPO1_RETENTION_FULL") != '\0';
-    const bool turns_local_on = starting_turns_local_on(d, env_is_set("PGPOOL_REPLICAS"));
-    const json_t *value;
-    const char *name;
-
+    put_members(d);
     put_line("HA_FAILOVER", request.failover);
-    put_line("HAWSER_FIREWALL", request.firewall);
-    put_time_zone();
-    json_object_foreach(settings, name, value)
-    {
-        if (!has_retention || !same(name, "HA_BACKUP_KEEP")) {
-            put_line(name, json_string_value(value));
-        }
-    }
-    put_line("PGPOOL_LOCAL", turns_local_on ? format("%d", local_choose_position(d)) : "");
-    put_line("PGPOOL_NUM_INIT_CHILDREN", format("%d", sessions));
-    /* Others still get in when only one gateway is left, and the servers have room for all. */
-    put_line("HAWSER_APP_CONNECTIONS", format("%d", sessions * 3 / 4));
-    put_line("POSTGRESQL_CONF",
-             format("max_connections=%lu",
-                    starting_max_connections(d, turns_local_on, (unsigned)sessions)));
-    put_line("HAWSER_MEMORY_RESERVATION", "auto");
-    /* Another driver sends the logs elsewhere, or bounds them itself. */
-    put_line("HAWSER_LOG_SIZE", same(picture_text(d->engine, "logs"), "json-file") ? "100MB" : "");
+    put_line(FIREWALL_SWITCH, request.firewall);
 }
 
 void
@@ -211,10 +167,6 @@ decide_look_at_machines(struct deployment *d)
              command_line("firewall on"));
     }
     if (lacking.n > 0) {
-        EACH_IN(kind, request.gateway == USE_HAPROXY ? split("pgpool") : d->gateways) {
-            put_line(format("%s_PUBLISH_MODE", in_capitals(kind)), "host");
-            put_line(format("%s_ENDPOINT_MODE", in_capitals(kind)), "dnsrr");
-        }
         TELL("warn the kernel of %s has no IPVS support, so Swarm's routing mesh does not work. "
              "Clients outside the Swarm must list all nodes in their connection strings",
              list_join(lacking, " "));

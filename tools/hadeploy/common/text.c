@@ -52,11 +52,26 @@ env_get_or(const char *name, const char *otherwise)
 }
 
 const char *
+default_of(const char *name)
+{
+    const struct config_variable *row = row_of(name);
+
+    REQUIRE(row != NULL, "variables.def has the variable");
+    return text_or(row->preset != NULL ? row->preset : "", row->fallback);
+}
+
+const char *
 env_or_preset(const char *name)
 {
     const struct config_variable *row = row_of(name);
 
-    return env_get_or(name, row != NULL && row->preset != NULL ? row->preset : "");
+    return env_get_or(name, row != NULL && row->preset != NULL ? default_of(name) : "");
+}
+
+unsigned long
+env_number(const char *name)
+{
+    return strtoul(env_get_or(name, default_of(name)), NULL, 10);
 }
 
 bool

@@ -256,24 +256,6 @@ add_named_secret(struct deployment *d,
     }
 }
 
-/* PgBouncer always asks the server instead. */
-static bool
-keeps_passwords(const struct deployment *d)
-{
-    return list_has(d->gateways, "pgpool") && !env_equals("PGPOOL_SCRAM", "all");
-}
-
-/* A file of an earlier release has neither variable, and means all. */
-static const char *
-role_secrets_of_pgpool(const struct deployment *d)
-{
-    return !keeps_passwords(d)
-               ? ""
-               : env_get_or("PGPOOL_ROLE_SECRETS",
-                            env_equals("HA_GATEWAY_LOGINS", "strict") ? ""
-                                                                      : env_get("ROLE_SECRETS"));
-}
-
 static void
 add_extras(struct deployment *d)
 {
@@ -304,16 +286,6 @@ additions_find(struct deployment *d)
     add_extras(d);
     EACH_IN(name, env_list("ROLE_SECRETS")) {
         (void)add_mount(d->additions, "database", "secret", name, format("roles/%s", name));
-        if (names_contain(role_secrets_of_pgpool(d), name)) {
-            (void)add_mount(d->additions, "pgpool", "secret", name, format("roles/%s", name));
-        }
-    }
-    EACH_IN(role, keeps_passwords(d) ? applications(d) : (struct list){0}) {
-        (void)add_mount(d->additions,
-                        "pgpool",
-                        "secret",
-                        of_stack(format("password_%s", role)),
-                        format("roles/.apps/%s", role));
     }
 }
 
@@ -327,17 +299,5 @@ additions_check_roles(const struct deployment *d)
                  name,
                  name);
         }
-    }
-    EACH_IN(name, split(role_secrets_of_pgpool(d))) {
-        if (!names_contain(env_get("ROLE_SECRETS"), name)) {
-            TELL("fault PGPOOL_ROLE_SECRETS: %s is not in ROLE_SECRETS. Add it there, or remove it "
-                 "from PGPOOL_ROLE_SECRETS",
-                 name);
-        }
-    }
-    if (!env_is_set("PGPOOL_ROLE_SECRETS") && split(role_secrets_of_pgpool(d)).n > 0) {
-        TELL("say note: Pgpool-II gets a copy of every password in ROLE_SECRETS. To limit that, "
-             "set HA_GATEWAY_LOGINS=strict, and list in PGPOOL_ROLE_SECRETS only the secrets of "
-             "roles whose clients do not use TLS");
     }
 }

@@ -281,7 +281,7 @@ add_database(const struct deployment *d, json_t *stack)
                  format("%lld", stack_reserved_memory(d)));
     }
     if (env_is_set("HA_BACKUP")) {
-        add_port(database, env_get_or("HA_BACKUP_PORT", "8432"), "host");
+        add_port(database, env_get_or("HA_BACKUP_PORT", default_of("HA_BACKUP_PORT")), "host");
         add_repository(d, database, whole_repository("HA_BACKUP"), false);
         add_directory(database, env_get("HA_BACKUP_DRILL_DIR"), false);
     }
@@ -335,10 +335,13 @@ stack_make(const struct deployment *d)
         add_members(d, service_in(stack, same(name, "haproxy") ? "pgpool" : name), is_agent);
         if (is_agent) {
             add_other_generations(d, stack, name);
+            put_text(mapping_at(service_in(stack, name), "environment"),
+                     FIREWALL_SWITCH,
+                     env_get(FIREWALL_SWITCH));
         } else {
             add_gateway(d, stack, name);
         }
-        if (env_is_set("HAWSER_LOG_SIZE")) {
+        if (bytes_of(env_get("HAWSER_LOG_SIZE")) > 0) {
             bound_log(service_in(stack, name));
         }
     }
@@ -348,6 +351,7 @@ stack_make(const struct deployment *d)
     if (firewall_is_on()) {
         firewall_add(d, stack);
     }
+    former_defaults_mark(d, stack);
     return stack;
 }
 

@@ -9,9 +9,6 @@
 #include "base/fit.h"
 #include "tools/hadeploy/hadeploy.h"
 
-#define CHILDREN_DEFAULT 40
-#define READ_SESSIONS_DEFAULT 12
-#define PGBOUNCERS_DEFAULT 2
 #define RESERVED FIT_RESERVED_FOR_SUPERUSERS
 
 /* The digits of the last value in postgresql.conf, in a *_CONF variable, or in the words of
@@ -47,14 +44,20 @@ number(const char *text, unsigned long otherwise)
     return *text != '\0' ? strtoul(text, NULL, 10) : otherwise;
 }
 
+unsigned long
+connections_chosen(const char *conf_file)
+{
+    return setting(
+        "max_connections", env_get("POSTGRESQL_CONF"), setting("max_connections", conf_file, 0));
+}
+
 static unsigned long
 max_connections(const char *conf_file, const char *control)
 {
-    static const char NAME[] = "max_connections";
-    const unsigned long deployed =
-        setting(NAME, env_get("POSTGRESQL_CONF"), setting(NAME, conf_file, INITDB_MAX_CONNECTIONS));
+    const unsigned long chosen = connections_chosen(conf_file);
+    const unsigned long deployed = chosen != 0 ? chosen : INITDB_MAX_CONNECTIONS;
     /* `hactl settings` may have raised it. */
-    const unsigned long running = setting(NAME, control, 0);
+    const unsigned long running = setting("max_connections", control, 0);
 
     return running > deployed ? running : deployed;
 }
@@ -62,7 +65,8 @@ max_connections(const char *conf_file, const char *control)
 static unsigned long
 read_sessions(const char *port, const char *sessions)
 {
-    return number(port, 0) == 0 ? 0 : number(sessions, READ_SESSIONS_DEFAULT);
+    return number(port, 0) == 0 ? 0
+                                : number(text_or(sessions, default_of("PGPOOL_READ_SESSIONS")), 0);
 }
 
 /* How many pools PgBouncer fills depends on its clients, so too many are never a fault. */
@@ -72,7 +76,7 @@ check_pgbouncers(unsigned long of_pgpools, unsigned long most)
     const unsigned long size =
         setting("default_pool_size", env_get("PGBOUNCER_CONF"), strtoul(FIT_POOL_SIZE, NULL, 10));
     const unsigned long n =
-        number(env_get("PGBOUNCER_REPLICAS"), PGBOUNCERS_DEFAULT) *
+        env_number("PGBOUNCER_REPLICAS") *
         fit_of_pgbouncer(size, number(env_get("PGBOUNCER_SESSION_PORT"), 1) != 0);
 
     if (wants_pgbouncer() &&
@@ -101,7 +105,7 @@ keep_former_default(void)
 unsigned long
 connections_needed(unsigned long n_pgpools, unsigned long sessions)
 {
-    const unsigned long reads = number(env_get("PGPOOL_READ_SESSIONS"), READ_SESSIONS_DEFAULT);
+    const unsigned long reads = env_number("PGPOOL_READ_SESSIONS");
 
     return n_pgpools * fit_of_pgpool(sessions + GATEWAY_SPARE_CHILDREN, reads) + RESERVED;
 }
@@ -109,7 +113,7 @@ connections_needed(unsigned long n_pgpools, unsigned long sessions)
 unsigned long
 connections_per_pgpool(void)
 {
-    return number(env_get("PGPOOL_NUM_INIT_CHILDREN"), CHILDREN_DEFAULT);
+    return env_number("PGPOOL_NUM_INIT_CHILDREN");
 }
 
 const char *
@@ -138,8 +142,10 @@ check_connections(const char *conf_file, const char *control, unsigned long n, s
         read_sessions(env_get("PGPOOL_READ_PORT"), env_get("PGPOOL_READ_SESSIONS"));
     const unsigned long each = fit_of_pgpool(children + GATEWAY_SPARE_CHILDREN, reads);
     const unsigned long before =
-        had.n * fit_of_pgpool(number(had.children, 0) + GATEWAY_SPARE_CHILDREN,
-                              read_sessions(had.read_port, had.read_sessions));
+        had.n *
+        fit_of_pgpool(number(text_or(had.children, default_of("PGPOOL_NUM_INIT_CHILDREN")), 0) +
+                          GATEWAY_SPARE_CHILDREN,
+                      read_sessions(had.read_port, had.read_sessions));
     /* A file that a release has accepted, and what runs already, get a warning only. 0.1.0 accepted
      * every size, and had neither a read port nor PGPOOL_REPLICAS. */
     const bool is_new_file =

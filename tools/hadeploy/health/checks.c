@@ -182,7 +182,7 @@ check_room(struct deployment *d)
 void
 check_gateways(struct deployment *d)
 {
-    const char *n_pgbouncers = env_get_or("PGBOUNCER_REPLICAS", "2");
+    const char *n_pgbouncers = env_get_or("PGBOUNCER_REPLICAS", default_of("PGBOUNCER_REPLICAS"));
 
     check_room(d);
     local_check(d);

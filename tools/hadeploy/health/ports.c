@@ -12,27 +12,27 @@
 #define SESSION "PGBOUNCER_SESSION_PORT"
 #define OURS "database witness pgpool pgbouncer haproxy"
 
-/* Pairs of a name and its default. */
+/* The names of their variables. */
 static const char *const *
 published(void)
 {
-    const char *all = "PORT_DATABASE 5432 HA_PEER_PORT 7420 HA_HTTP_PORT 8008";
+    const char *all = "PORT_DATABASE HA_PEER_PORT HA_HTTP_PORT";
 
     if (*env_get("HA_BACKUP") != '\0') {
-        all = format("%s HA_BACKUP_PORT 8432", all);
+        all = format("%s HA_BACKUP_PORT", all);
     }
     if (request.gateway != USE_PGBOUNCER) {
-        all = format("%s PGPOOL_PORT 9999", all);
+        all = format("%s PGPOOL_PORT", all);
     }
     if (wants_pgpool() && !matches(env_get("PGPOOL_READ_PORT"), "^0?$")) {
-        all = format("%s PGPOOL_READ_PORT 0", all);
+        all = format("%s PGPOOL_READ_PORT", all);
     }
     if (request.gateway == USE_HAPROXY) {
-        all = format("%s HAPROXY_WRITE_PORT 5000 HAPROXY_READ_PORT 5001", all);
+        all = format("%s HAPROXY_WRITE_PORT HAPROXY_READ_PORT", all);
     } else if (wants_pgbouncer()) {
-        all = format("%s PGBOUNCER_PORT 6432 PGBOUNCER_READ_PORT 6433 %s",
+        all = format("%s PGBOUNCER_PORT PGBOUNCER_READ_PORT %s",
                      all,
-                     strcmp(env_get(SESSION), "0") == 0 ? "" : SESSION " 6434");
+                     strcmp(env_get(SESSION), "0") == 0 ? "" : SESSION);
     }
     return list_items(split(all));
 }
@@ -69,9 +69,9 @@ check_own_ports(void)
     if (*env_get("PGPOOL_NETWORK_PORT") != '\0') {
         (void)is_port("PGPOOL_NETWORK_PORT", env_get("PGPOOL_NETWORK_PORT"));
     }
-    for (const char *const *p = published(); *p != NULL; p += 2) {
+    for (const char *const *p = published(); *p != NULL; p++) {
         const bool is_given = *env_get(p[0]) != '\0';
-        const char *text = is_given ? env_get(p[0]) : p[1];
+        const char *text = is_given ? env_get(p[0]) : default_of(p[0]);
         const char **first = is_port(p[0], text) ? &name_of[strtoul(text, NULL, 10)] : NULL;
 
         if (first != NULL && *first == NULL) {
@@ -95,8 +95,8 @@ check_others_ports(struct list taken)
     struct list unpublished = {0}; /* only the nodes know of other programs */
     const char *stack = format("%s_", env_get("STACK"));
 
-    for (const char *const *p = published(); *p != NULL; p += 2) {
-        const char *port = *env_get(p[0]) != '\0' ? env_get(p[0]) : p[1];
+    for (const char *const *p = published(); *p != NULL; p++) {
+        const char *port = *env_get(p[0]) != '\0' ? env_get(p[0]) : default_of(p[0]);
         const char *other = NULL;
         bool may_work = false;
 

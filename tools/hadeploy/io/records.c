@@ -90,7 +90,10 @@ refuse_unless_forced(const char *danger, const char *remedy)
     if (request.force) {
         TELL("warn %s", danger);
     } else {
-        TELL("fault %s. %s. To accept this risk and continue, add --force", danger, remedy);
+        TELL("fault %s. %s. To accept this risk and continue, run: %s",
+             danger,
+             remedy,
+             command_again("--force"));
     }
 }
 
@@ -226,4 +229,12 @@ const char *
 command_line(const char *command)
 {
     return format("%s %s%s", request.program, command, request.options);
+}
+
+const char *
+command_again(const char *option)
+{
+    const char *command = request.command == CMD_INIT ? command_line("deploy") : request.typed;
+
+    return format("%s%s %s", env_get("TYPED_VARIABLES"), command, option);
 }

@@ -73,5 +73,7 @@ void end_if_faulty(void);
 
 /* That command of deploy/hawser, as the user can type it. */
 const char *command_line(const char *command);
+/* The command that is running, with one more option. For `init` and `check`, it is `deploy`. */
+const char *command_again(const char *option);
 
 #endif

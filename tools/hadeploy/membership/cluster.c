@@ -56,16 +56,13 @@ cluster_probe_volumes(const struct deployment *d, int seconds, const char *scrip
                        script));
 }
 
-/* A volume that is there and empty, or a node that is silent, may only lack its disk. */
+/* False if a node has a member's state, or is silent and may have one. */
 static bool
-is_removed_everywhere(const struct deployment *d, bool *keeps_data)
+is_gone_everywhere(const struct deployment *d, bool *keeps_data)
 {
-    const struct outcome volumes = ask("all_volumes", QUESTION(ask_docker, "volume", "ls", "-q"));
-    bool is_removed = volumes.status == 0 && !names_contain(volumes.text, volume_name());
-
-    await_answers(); /* the probe makes the volume */
     const struct probed *tasks = cluster_probe_volumes(d, PROBE_SECONDS, LOOK_INTO_VOLUME);
 
+    await_answers();
     EACH(node, d->swarm.nodes) {
         const bool has_data = probe_on(tasks, node_name_of(node)).answer == DATA_ALONE;
 
@@ -75,14 +72,30 @@ is_removed_everywhere(const struct deployment *d, bool *keeps_data)
         }
         *keeps_data |= has_data;
     }
-    return is_removed || *keeps_data;
+    return true;
 }
 
+/* For a stack that does not run. The step ends the command if there was an earlier cluster, unless
+ * the owner has asked for a new one. */
 static void
-offer_backups(const struct deployment *d, const char *cluster, bool asks)
+judge_creation(struct deployment *d)
 {
-    if (*cluster != '\0' && env_is_set("HA_BACKUP") && !env_is_set("HA_RESTORE_FROM")) {
-        STEP(offer_backups, d->images[0].reference, cluster, asks ? "ask" : "");
+    const bool has_backups = env_is_set("HA_BACKUP") && !env_is_set("STANDBY_OF");
+    const char *image = has_backups ? d->images[0].reference : "";
+    bool keeps_data = false;
+
+    if (env_is_set("HA_CLUSTER_ID") || env_is_set("HA_RESTORE_FROM") ||
+        (*record_of(d, "cluster") == '\0' && !has_backups) ||
+        (!request.new_cluster && !is_gone_everywhere(d, &keeps_data))) {
+        return;
+    }
+    if (!keeps_data) {
+        STEP(look_for_earlier_cluster, image, record_of(d, "cluster"), volume_name());
+    } else if (*d->cluster_id != '\0') {
+        TELL("note the stack was removed, and the cluster %s was deleted from every node, so a new "
+             "cluster is created with the data that is left",
+             d->cluster_id);
+        d->cluster_id = "";
     }
 }
 
@@ -90,10 +103,9 @@ void
 cluster_judge(struct deployment *d)
 {
     const char *answering = status_cluster(d->status);
-    bool keeps_data = false;
 
-    if (request.new_cluster && request.decision == DECIDE_DEPLOY) {
-        offer_backups(d, record_of(d, "cluster"), false);
+    if (request.decision == DECIDE_DEPLOY && !stack_runs(d)) {
+        judge_creation(d);
     }
     if (*d->cluster_id == '\0') {
         d->cluster_id = *request.restore_to != '\0' ? "" : answering;
@@ -104,13 +116,6 @@ cluster_judge(struct deployment *d)
             answering,
             d->cluster_id,
             answering);
-    } else if (request.decision == DECIDE_DEPLOY && !stack_runs(d) &&
-               !env_is_set("HA_CLUSTER_ID") && is_removed_everywhere(d, &keeps_data)) {
-        TELL("note the stack was removed, and the cluster %s was deleted from every node, so a new "
-             "cluster is created",
-             d->cluster_id);
-        offer_backups(d, d->cluster_id, !keeps_data && !request.force);
-        d->cluster_id = "";
     }
 }
 
@@ -121,7 +126,9 @@ static bool
 changes_declaration(const struct deployment *d)
 {
     EACH_IN(name, split("HA_FAILOVER HA_LEASE_MS HA_MAX_LAG HA_SYNC HA_SYNC_COUNT")) {
-        if (!same(text_of(d->running, name), env_or_preset(name))) {
+        const char *usual = default_of(name);
+
+        if (!same(text_or(text_of(d->running, name), usual), env_get_or(name, usual))) {
             return true;
         }
     }
@@ -268,7 +275,7 @@ cluster_plan_primary(struct deployment *d)
                                    migration_is_begun(d) ? text_of(d->running, "HA_FAILOVER") : "");
 
     d->takes_any_primary = same(failover, "auto") && !d->has_other_members &&
-                           same(text_of(d->running, "HA_FAILOVER"), env_or_preset("HA_FAILOVER")) &&
+                           same(text_of(d->running, "HA_FAILOVER"), env_get("HA_FAILOVER")) &&
                            (env_equals("PRIMARY_IP", head) || is_primary_repeated(d));
     if (list_has(d->swarm.expelled, env_get("PRIMARY_IP")) &&
         *address_of(&d->swarm, env_get("PRIMARY_IP")) == '\0') {

@@ -1,22 +1,16 @@
 /*
- * A cluster that grows to three voting members is offered the settings that `init` chooses for it.
+ * A cluster that grows to three voting members is offered the gateways of a new one of that size.
+ * The agents choose HA_SYNC and HA_FAILOVER themselves.
  *
- * They are applied by a second deployment, after the new members have copied the data. Otherwise
- * synchronous commits would wait for that copy, and the only primary would have to restart.
+ * A second deployment applies the settings, after the new members have copied the data. Otherwise
+ * the only primary would have to restart for max_connections.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "tools/hadeploy/deployment.h"
 
 #define VOTING_DATABASES "PRIMARY_IP REPLICAS_IP"
-
-/* Whether the value is neither the default nor the one that `init` writes for a small cluster. */
-static bool
-is_own_choice(const char *name)
-{
-    return env_is_set(name) && (*env_place(name) == '\0' ||
-                                !env_equals(name, text_of(starting_settings(FEWER_VOTERS), name)));
-}
 
 /* `shown` has no other settings of POSTGRESQL_CONF, because they may contain a password. */
 struct proposal {
@@ -26,24 +20,21 @@ struct proposal {
 };
 
 static void
-propose(struct proposal *p, const char *name, const char *value)
-{
-    list_add(&p->lines, format("%s=%s", name, value));
-    list_add(&p->shown, format("%s=%s", name, value));
-}
-
-static void
 propose_gateways(const struct deployment *d, struct proposal *p)
 {
-    p->turns_local_on = starting_turns_local_on(d, is_own_choice("PGPOOL_REPLICAS"));
+    /* Before 0.7.0, `init` wrote the default number into the file. */
+    p->turns_local_on =
+        defaults_turn_local_on(d) &&
+        env_number("PGPOOL_REPLICAS") == strtoul(default_of("PGPOOL_REPLICAS"), NULL, 10);
     if (p->turns_local_on) {
-        propose(p, "PGPOOL_LOCAL", format("%d", local_choose_position(d)));
+        list_add(&p->lines, format("PGPOOL_LOCAL=%d", local_choose_position(d)));
+        p->shown = p->lines;
     }
     if (!p->turns_local_on && !local_is_on(d)) {
         return;
     }
     const unsigned long n =
-        starting_max_connections(d, p->turns_local_on, connections_per_pgpool());
+        defaults_max_connections(d, p->turns_local_on, connections_per_pgpool());
     const char *raised = connections_raise(part("configs/postgresql.conf")->text, d->control, n);
     const char *line = raised != NULL ? line_for_file("POSTGRESQL_CONF", raised) : NULL;
 
@@ -56,39 +47,25 @@ propose_gateways(const struct deployment *d, struct proposal *p)
     }
 }
 
-static struct proposal
-make_proposal(const struct deployment *d, enum shape shape)
+static bool
+can_fail_over(struct list databases, struct list voters)
 {
-    const json_t *small = starting_settings(FEWER_VOTERS);
-    json_t *wanted = starting_settings(shape);
-    struct proposal p = {0};
-    const json_t *value;
-    const char *name;
-
-    json_object_foreach(wanted, name, value)
-    {
-        if (!json_equal(value, json_object_get(small, name)) && !is_own_choice(name)) {
-            propose(&p, name, json_string_value(value));
-        }
-    }
-    propose_gateways(d, &p);
-    return p;
+    return databases.n >= 2 && voters.n >= 3;
 }
 
 json_t *
 growth_propose(const struct deployment *d)
 {
-    const enum shape shape =
-        starting_shape(env_list(VOTING_DATABASES).n, env_list("WITNESS_IPS").n);
-    const enum shape had =
-        starting_shape(running_list(d, VOTING_DATABASES).n, running_list(d, "WITNESS_IPS").n);
+    const bool was_small =
+        !can_fail_over(running_list(d, VOTING_DATABASES), running_list(d, VOTERS));
     const bool was_interrupted = json_object_get(d->configs, of_stack("growing")) != NULL;
-    const bool grows = stack_runs(d) && shape != FEWER_VOTERS && !request.has_grown &&
-                       (had == FEWER_VOTERS || was_interrupted);
-    const struct proposal p = grows ? make_proposal(d, shape) : (struct proposal){0};
+    struct proposal p = {0};
 
-    if (grows) {
+    if (stack_runs(d) && can_fail_over(env_list(VOTING_DATABASES), env_list(VOTERS)) &&
+        !request.has_grown && (was_small || was_interrupted)) {
         check_managers(d);
+        protection_tell_of_declared(d);
+        propose_gateways(d, &p);
     }
     if (p.lines.n == 0) {
         if (was_interrupted && request.decision == DECIDE_DEPLOY) {
@@ -96,8 +73,8 @@ growth_propose(const struct deployment *d)
         }
         return NULL;
     }
-    TELL("note with these members, the cluster can survive the failure of a machine, but your "
-         "settings are for a smaller cluster. A new installation of this size would have:\n  %s\n"
+    TELL("note with these members, the cluster can survive the failure of a machine, but its "
+         "gateways are set up for a smaller cluster. A new cluster of this size would have:\n  %s\n"
          "To use these settings, wait until the new members have copied the data. Then set them "
          "in %s, and run: %s%s",
          list_join(p.shown, "\n  "),

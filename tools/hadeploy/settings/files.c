@@ -184,6 +184,8 @@ read_env(const char *path, struct envfile f, json_t *lines, json_t *extras)
         } else if (!tell_if_removed(
                        format("%s line %u", path, line), name, json_string_value(value))) {
             FAULT(path, line, "%s", about_unknown(name));
+        } else if (strcasecmp(json_string_value(value), row_of(name)->fallback) == 0) {
+            env_set(name, env_get_or(name, json_string_value(value))); /* for former_defaults.c */
         }
     }
     EACH_IN(item, split(env_get("HAWSER_SECRETS"))) {

@@ -31,8 +31,10 @@ static const struct {
     {"HA_MAX_LAG", MORE, NULL, NULL, "lets a failover lose more commits"},
     {"HA_LAST_MILE", WORD, "0,*", NULL, "lets a failover lose more commits"},
     {"HA_ON_STOP", WORD, "stop,*", NULL, "disables the switchover before a shutdown"},
-    {"HA_STANDBY_READS", WORD, "any,fresh", NULL, "allows stale reads on standbys"},
+    {"HA_STANDBY_READS", WORD, "any,*", NULL, "allows stale reads on standbys"},
     {"HA_DIVERGED", WORD, "off,*", NULL, "stops saving commits that a failover leaves behind"},
+    {"HA_STATEMENT_RESERVE", WORD, "off,*", NULL, "lets a statement fill the disk"},
+    {"HA_FAILOVER_SLOTS", WORD, "requested,*", NULL, "lets a failover drop logical slots"},
     {"HA_SICK_MS", WORD, "0,*", NULL, "stops detecting unhealthy servers"},
     {"HA_SCRUB_EVERY", WORD, "0,*", NULL, "disables checks for corrupted data"},
     {"HA_HEAL", WORD, "off,*,on", NULL, "may disable automatic repair of corrupted data"},
@@ -50,7 +52,6 @@ static const struct {
     {"HA_CLIENT_NETWORKS", GONE, NULL, NULL, "allows clients from any address"},
     {"HA_HBA_FILE", GONE, NULL, NULL, "removes the access rules of that file"},
     {"HA_LOCAL_AUTH", WORD, "trust,*", NULL, "allows local logins without a password"},
-    {"HA_GATEWAY_LOGINS", WORD, "lenient,strict", NULL, "weakens logins at the gateways"},
     {"HAWSER_FIREWALL", WORD, "off,on", NULL, "opens Hawser's ports to every address"},
     {"HA_HTTP_TLS", WORD, "optional,required", NULL, "allows HTTP requests without TLS"},
     {"HA_HTTP_CLIENT_CERT", WORD, "optional,required", NULL, "makes HTTP client certs optional"},
@@ -111,8 +112,9 @@ is_weaker(size_t row, const char *had, const char *wanted)
     case MORE:
         return number_of(name, wanted) - 1 > number_of(name, had) - 1; /* 0 wraps to the top */
     case KEEP:
-        return keeps_less(*had != '\0' ? had : row_of(name)->fallback,
-                          *wanted != '\0' ? wanted : row_of(name)->fallback);
+        /* The default keeps both its days and two full backups. */
+        return *wanted == '\0' ? keeps_less(had, default_of(name)) && keeps_less(had, "2")
+                               : keeps_less(text_or(had, default_of(name)), wanted);
     case GONE:
         return *had != '\0' && *wanted == '\0';
     case OTHER:

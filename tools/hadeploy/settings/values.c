@@ -27,6 +27,7 @@ static const struct {
     const char *otherwise;      /* both NULL: one of its words in variables.def */
 } RULES[] = {
     {ALL, "HAWSER_FIREWALL", NULL, NULL},
+    {ALL, "HA_BACKUP_ENCRYPTION", NULL, NULL},
     {ALL, "PGPOOL_PUBLISH_MODE", NULL, NULL},
     {ALL, "PGPOOL_DEPLOY_MODE", NULL, NULL},
     {ALL, "PGPOOL_ENDPOINT_MODE", NULL, NULL},
@@ -182,10 +183,16 @@ check_values(struct list services)
     if (!matches(env_get("HAWSER_MEMORY_RESERVATION"), "^(auto|off)$")) {
         check_size("HAWSER_MEMORY_RESERVATION", "64MB", "2GB (or auto, or off)");
     }
-    check_size("HAWSER_LOG_SIZE", "1MB", "100MB or 1GB");
+    if (!env_equals("HAWSER_LOG_SIZE", "off")) {
+        check_size("HAWSER_LOG_SIZE", "1MB", "100MB (or off)");
+    }
+}
+
+void
+check_meshes(void)
+{
     check_mesh("PGPOOL");
     if (wants_pgbouncer()) {
         check_mesh("PGBOUNCER");
     }
-    check_own_ports();
 }

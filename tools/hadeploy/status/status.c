@@ -153,7 +153,7 @@ would_move_primary(const json_t *status)
     }
     return *head != '\0' && *wanted != '\0' && !same(wanted, head) &&
            !is_named(picture_member(status, head), wanted) &&
-           !(is_deployed && env_equals("HA_FAILOVER", "auto") &&
+           !(is_deployed && !env_equals("HA_FAILOVER", "declared") &&
              same(picture_text(status, "declaration.failover"), "auto"));
 }
 
@@ -170,13 +170,13 @@ tell_file(const json_t *status)
         const char *name = format("HA_%s", in_capitals(key));
         const char *in_force = picture_text(status, format("declaration.%s", key));
 
-        if (*in_force != '\0' && !same(in_force, env_or_preset(name))) {
+        if (*in_force != '\0' && env_is_set(name) && !env_equals(name, in_force)) {
             TELL("seen other_%s=%s=%s, but the cluster uses %s. If that is still so after the "
                  "update, a value from `hactl settings` overrides the file. To remove it, run: "
                  "hactl settings unset %s",
                  key,
                  name,
-                 env_or_preset(name),
+                 env_get(name),
                  in_force,
                  name);
         }
@@ -238,8 +238,8 @@ tell_primary(const json_t *status)
     TELL("seen why=%s", *why != '\0' && wanted != holder ? why : picture_text(wanted, "why"));
     if (picture_text(status, "cluster_id")[0] == 0 &&
         strcmp(picture_text(status, "notice.code"), "awaits_cluster") == 0) {
-        TELL("seen obstacle=the nodes have no data, and are waiting for the cluster that this "
-             "stack had before");
+        TELL("seen obstacle=the nodes have no data, and create no cluster because an earlier one "
+             "might exist");
     }
     if (wanted == NULL || picture_text(status, "cluster_id")[0] == 0) {
         return;

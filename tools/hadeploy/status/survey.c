@@ -157,7 +157,9 @@ survey_ask(struct deployment *d)
     d->containers = ask_json(d, "containers", QUESTION(ask_objects, "container", filter));
     d->secrets = ask_rows(d, "secret", ROW(LABEL("app.of") LABEL("app")));
     d->configs = ask_rows(
-        d, "config", ROW(LABEL("cluster") LABEL("rotation") LABEL("copy") LABEL("migration")));
+        d,
+        "config",
+        ROW(LABEL("cluster") LABEL("rotation") LABEL("copy") LABEL("migration") LABEL("defaults")));
     d->engine = ask_json(d, "engine", QUESTION(ask_docker, "info", "--format", OF_ENGINE));
     const struct outcome client =
         ask("client", QUESTION(ask_docker, "version", "--format", "{{.Client.Version}}"));
@@ -289,8 +291,12 @@ const char *
 record_of(const struct deployment *d, const char *config)
 {
     const json_t *row = json_object_get(d->configs, of_stack(config));
+    const char *value = "";
 
-    return format("%s%s%s%s", text_at(row, 1), text_at(row, 2), text_at(row, 3), text_at(row, 4));
+    for (size_t i = 1; i < json_array_size(row); i++) {
+        value = text_or(value, text_at(row, i));
+    }
+    return value;
 }
 
 /* What a manager says of itself may be 0.0.0.0, so its address is the one that the others know. */

@@ -195,10 +195,23 @@ decide_push(struct deployment *d)
             command_line("deploy"));
     }
     refuse_newer_stack(d);
+    if (request.updates) { /* before the file and the nodes get the new images */
+        former_defaults_demand_choices(d);
+        encryption_demand_choice(d);
+        end_if_faulty();
+    }
     if (request.command == CMD_UPDATE) {
         image_recall(d, &d->images[0]);
         image_refuse_unfinished_upgrade(&d->images[0]);
         versions_check_release(d);
+    }
+    if (request.updates && former_defaults_are_deployed(d)) {
+        survey_ask_agents(d);
+        await_answers();
+        secrets_find_generations(d);
+        env_export("PRIMARY_IP", text_of(d->running, "PRIMARY_IP"));
+        env_export("REPLICAS_IP", text_of(d->running, "REPLICAS_IP"));
+        former_defaults_check_logins(d);
     }
     for (struct image *image = d->images; image < d->images + d->n_images; image++) {
         if (*request.registry != '\0' && !same(image->kind, "haproxy")) {

@@ -22,12 +22,6 @@ static const char *overrides =
     ""; /* `distribute` sends the right images only if it gets these too */
 
 const char *
-images_overrides(void)
-{
-    return overrides;
-}
-
-const char *
 images_distribute_command(void)
 {
     return format("%s%s distribute%s", overrides, request.program, request.options_of_distribute);

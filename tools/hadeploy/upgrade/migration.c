@@ -73,10 +73,11 @@ refuse_members_of_others(const struct deployment *d)
         if (picture_bool(member, "is_fresh") && !is_run_by_stack(d, address) &&
             picture_int(member, "level_highest") < LEVEL_OLDEST_RUN) {
             TELL("fault the member %s runs outside the stack %s, so this command cannot stop it, "
-                 "and the new agents would wait for it. Stop that member, and add --force. "
-                 "Afterwards, start it with the new release",
+                 "and the new agents would wait for it. Stop that member, and start it with "
+                 "the new release after this command: %s",
                  address,
-                 env_get("STACK"));
+                 env_get("STACK"),
+                 command_again("--force"));
         }
     }
 }
@@ -141,7 +142,7 @@ void
 migration_demand_consent(const struct deployment *d)
 {
     if (!has_stopped_writes(d)) {
-        STEP(demand_consent_to_migrate, images_overrides());
+        STEP(demand_consent, "this update stops writes, and cannot be rolled back");
     }
 }
 

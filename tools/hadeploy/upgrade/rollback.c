@@ -41,8 +41,8 @@ cluster_level(const struct deployment *d)
     return picture_int(d->status, "level.in_force");
 }
 
-static bool
-is_below(const json_t *image, int64_t level)
+bool
+rollback_is_below_level(const json_t *image, int64_t level)
 {
     return highest_level_of(image) != UNKNOWN_LEVEL && highest_level_of(image) < level;
 }
@@ -52,7 +52,7 @@ rollback_refuse_old_image(const struct deployment *d)
 {
     const struct image *image = &d->images[0];
 
-    if (is_below(image->local, LEVEL_OLDEST_RUN)) {
+    if (rollback_is_below_level(image->local, LEVEL_OLDEST_RUN)) {
         DIE("%s=%s: this image has Hawser %s, but these scripts deploy only %s and later, so "
             "nothing was changed. An updated cluster cannot be rolled back to that release. Use an "
             "image that was built from this release. To update an old stack, run: %s",
@@ -75,7 +75,7 @@ rollback_check_level(const struct deployment *d)
         !(will_start(d, "database") || will_start(d, "witness"))) {
         return;
     }
-    if (is_below(image->local, cluster_level(d))) {
+    if (rollback_is_below_level(image->local, cluster_level(d))) {
         TELL("fault %s=%s: this image has Hawser %s, which supports the protocol version (level) "
              "%lld at most, but the cluster is already at level %lld. The databases could not "
              "start with it, and the protocol version cannot be lowered. Keep the current image, "
@@ -85,7 +85,8 @@ rollback_check_level(const struct deployment *d)
              version,
              (long long)highest_level_of(image->local),
              (long long)cluster_level(d));
-    } else if (cluster_level(d) == UNKNOWN_LEVEL && is_below(image->local, LEVEL_CURRENT) &&
+    } else if (cluster_level(d) == UNKNOWN_LEVEL &&
+               rollback_is_below_level(image->local, LEVEL_CURRENT) &&
                list_has(d->plan.new_images, "database")) {
         TELL("warn no agent reports the cluster's protocol version (level), so Hawser cannot check "
              "whether the image is too old for this cluster. If the level is above %lld, Hawser %s "
@@ -127,7 +128,7 @@ inspect_former(const struct deployment *d, const struct image *image)
 bool
 rollback_has_old_image(const struct deployment *d)
 {
-    return is_below(inspect_former(d, &d->images[0]), LEVEL_OLDEST_RUN);
+    return rollback_is_below_level(inspect_former(d, &d->images[0]), LEVEL_OLDEST_RUN);
 }
 
 /* Returns false after a note if the command cannot get the service's former image as it is. */
@@ -160,7 +161,7 @@ explain_limits(const struct deployment *d, const json_t *former_database)
 {
     const int64_t new_level = highest_level_of(d->images[0].local);
 
-    if (is_below(former_database, new_level)) {
+    if (rollback_is_below_level(former_database, new_level)) {
         TELL("note you can roll back to Hawser %s only until the cluster raises its protocol "
              "version (level), by default ten minutes after the last member was updated. To keep "
              "the rollback possible, run `hactl level hold` before then",
@@ -179,7 +180,7 @@ rollback_print_command(const struct deployment *d)
     const char *variables = "";
     bool has_images = true;
 
-    if (is_below(former_database, cluster_level(d))) {
+    if (rollback_is_below_level(former_database, cluster_level(d))) {
         TELL(
             "note this deployment cannot be rolled back, because the previous image has Hawser %s, "
             "which does not support the cluster's protocol version (level) %lld",

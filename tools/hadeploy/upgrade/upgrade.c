@@ -174,8 +174,8 @@ deploy_both_versions(const struct deployment *d, long long from)
     const char *combined = format("%s" TAG_WITH "%lld", next, from);
 
     refuse_other_release(demand_deployed_image(image), from);
-    if (request.check && !request.force && !same(image->had.name, combined)) {
-        STEP(confirm, "restart the databases, so that the check has both PostgreSQL versions");
+    if (request.check && !same(image->had.name, combined)) {
+        STEP(demand_consent, "the check needs both PostgreSQL versions, so the databases restart");
     }
     STEP(load_release);
     STEP(combine_images,

@@ -166,11 +166,7 @@ release_options(const char *name, const json_t *former, json_t *had)
 
 /* Release files that were made with other arguments have the same names. */
 static void
-check_arguments(const struct image *image,
-                const json_t *former,
-                json_t *had,
-                const json_t *wanted,
-                bool is_refused)
+check_arguments(const struct deployment *d, const json_t *former, json_t *had, const json_t *wanted)
 {
     struct list lacking = {0};
 
@@ -185,12 +181,13 @@ check_arguments(const struct image *image,
         }
     }
     if (lacking.n > 0) {
-        TELL("%s the new image does not contain %s, which the current image has. To build release "
-             "files that include it, run: tools/make-release images%s. If nothing uses it, add "
-             "--force to continue",
-             is_refused ? "fault" : "warn",
+        TELL("warn the new image does not contain %s, which the current image has. To build "
+             "release files that include it, run: tools/make-release images%s",
              list_join(lacking, ", "),
-             release_options(image->name, former, had));
+             release_options(d->images[0].name, former, had));
+        put_text(d->plan.weakenings,
+                 format("removes %s, so everything that uses it fails", list_join(lacking, ", ")),
+                 "image");
     }
 }
 
@@ -244,11 +241,7 @@ versions_check(const struct deployment *d)
         check_libraries(image, had, wanted);
     }
     if (list_has(d->plan.new_images, "database")) {
-        const bool is_unnamed =
-            request.updates || (same(image->had.name, image->name) && !image->is_of_registry);
-
-        check_arguments(
-            image, former, had, wanted, is_unnamed && *d->swarm.head != '\0' && !request.force);
+        check_arguments(d, former, had, wanted);
         add_versions(
             d, "Hawser", image_label(former, "version"), image_label(image->local, "version"));
         add_versions(d, "PostgreSQL", text_of(had, "servers"), text_of(wanted, "servers"));
