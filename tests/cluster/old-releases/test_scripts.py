@@ -5,6 +5,7 @@ each file on the same state, and must exit with the same status, leave the same 
 and configs, and report the same faults. The wording of a fault may differ. `corrected()` lists the
 differences that are meant.
 """
+import base64
 import copy
 import random
 import re
@@ -21,7 +22,7 @@ from test_files import label_images
 FILES_OF_A_SEED = 25
 FILES_OF_A_STATE = 6
 RIGHT = r"""HA_FAILOVER=auto; HA_SYNC=on; HA_SYNC=Quorum; HA_LEASE_MS=4000; HA_DECLARATION=3
-HA_GATEWAY_LOGINS=strict; PGPOOL_REPLICAS=2; PGPOOL_REPLICAS=3 & PGPOOL_NUM_INIT_CHILDREN=10
+PGPOOL_REPLICAS=2; PGPOOL_REPLICAS=3 & PGPOOL_NUM_INIT_CHILDREN=10
 PGPOOL_DEPLOY_MODE=global; PGPOOL_PUBLISH_MODE=host; PGPOOL_NETWORK_PORT=5432; PGPOOL_PORT=7777
 PGPOOL_PUBLISH_MODE=host & PGPOOL_ENDPOINT_MODE=dnsrr; PORT_DATABASE=5433; HA_HTTP_PORT=8009
 PGPOOL_READ_PORT=9998 & PGPOOL_NUM_INIT_CHILDREN=8; PGBOUNCER_SESSION_PORT=0; PGBOUNCER_REPLICAS=1
@@ -29,20 +30,25 @@ POSTGRESQL_CONF=max_connections=400|log_line_prefix=%m "$1" ñ; POSTGRES_DB=1e3;
 HAWSER_MEMORY=3gb; HAWSER_LOG_SIZE=100MB; HAWSER_NETWORKS=shop; HAWSER_NETWORKS=web,shop
 HA_BACKUP=/mnt/a b; HA_BACKUP=s3://bucket/a & HA_BACKUP_PORT=9000; HA_TLS_DIR=/etc/tls
 HA_RESTORE_FROM=/mnt/old & HA_RESTORE_TO=latest; ROLE_SECRETS=app, key; NOTIFY_SECRET=key
-ROLE_SECRETS=app,key & PGPOOL_ROLE_SECRETS=key; WEBHOOK_SECRET=app; PGPOOL_USERS_FILE=text
+ROLE_SECRETS=app,key; WEBHOOK_SECRET=app; PGPOOL_USERS_FILE=text
 HA_HBA_FILE=text; POSTGRESQL_CONF_FILE=text; HA_IDENT_FILE=text; CLIENT_CA_FILE=ca; HA_HOOKS=scripts
 HA_INITDB_SCRIPTS=scripts; HAWSER_SECRETS=AWS_KEY=key,AWS_KEY_FILE=app; AWS_TAG=it's $HOME: "ours"
 HA_INITDB_ENV=APP_* & APP_NAME=0400; PCP_PASS_SECRET=hawser_superadmin_pass; HA_HTTP_TLS=required
 HAWSER_DATABASE_IMAGE=hawser-database:2; HAWSER_PGPOOL_IMAGE=example.org/pgpool:1"""
 DOUBTFUL = """HA_FAILOVR=auto; HAWSER_VOLUME=other; HAWSER_NETWORKS=absent; HAWSER_NETWORKS=near
 HA_HBA_FILE=absent; CLIENT_CA_FILE=text; HA_HOOKS=absent; ROLE_SECRETS=absent; PGPOOL_PORT=80
-PGPOOL_ROLE_SECRETS=other; NOTIFY_SECRET=hawser_ha_secret; HAWSER_SECRETS=AWS_KEY=absent
+NOTIFY_SECRET=hawser_ha_secret; HAWSER_SECRETS=AWS_KEY=absent
 CLUSTER_SECRET=absent; CLUSTER_SECRET=key; PGPOOL_PORT=5432; HAWSER_PGPOOL_IMAGE=absent
 PGPOOL_REPLICAS=2 & PGPOOL_NUM_INIT_CHILDREN=300; HA_CLUSTER_ID=FEDCBA9876543210; STACK=other
 PGBOUNCER_PUBLISH_MODE=host; REPLICAS_IP=192.0.2.19; POSTGRES_PRIMARY_NODE=node9; PGDATA=/data"""
 COMMANDS = ["deploy"] * 9 + [
     "deploy --gateway both", "deploy --gateway pgbouncer", "deploy --gateway haproxy", "check",
-    "deploy --witness", "deploy --force", "deploy --new-cluster", "rotate pooler --step"]
+    "deploy --witness", "deploy --force", "rotate pooler --step"]
+# What the model's defaults give today's script, and the only logins that it knows.
+STATED = {"PGPOOL_READ_PORT": "0", "HAWSER_FIREWALL": "off", "HA_GATEWAY_LOGINS": "strict",
+          "PGPOOL_SCRAM": "all"}
+# Today's script gives these to the tasks itself, whatever the stack files say.
+ADDED = ("HAWSER_FIREWALL=", "HA_GATEWAY_LOGINS=", "PGPOOL_SCRAM=")
 NO_PAUSES = {"BASH_FUNC_sleep%%": "() { SECONDS=$((SECONDS + 20)); }"}
 
 
@@ -60,6 +66,7 @@ def draw_swarm(dice, engine):
         {"PublishedPort": dice.choice((80, 6434)), "PublishMode": "ingress"}]}})
     for name, subnet in ("shop", None), ("web", None), ("near", "192.0.0.0/16"):
         engine.add_network(name, subnet)
+    engine.add_plain_defaults("other")
     engine.add_image("hawser-database:2")
     engine.registry["example.org/pgpool:1"] = engine.add_image("example.org/pgpool:1")
     engine.env |= {"CLIENT_VERSION": dice.choice(("28", "28", "20")), "IS_HURRIED": "1"}
@@ -82,7 +89,7 @@ def draw_file(dice, engine):
     for choice in (*dice.sample(re.split("; |\n", RIGHT), dice.randrange(12)),
                    *dice.sample(re.split("; |\n", DOUBTFUL), dice.choice((0, 0, 0, 1, 2)))):
         lines |= (line.split("=", 1) for line in choice.split(" & "))
-    return "".join(f"{name}={value}\n" for name, value in lines.items())
+    return "".join(f"{name}={value}\n" for name, value in (STATED | lines).items())
 
 
 def draw_event(dice, engine):
@@ -90,7 +97,9 @@ def draw_event(dice, engine):
     nodes[-1]["Status"]["State"] = "down" if event == 0 and len(nodes) > 2 else "ready"
     if event == 1:
         engine.remove_stack()
-        engine.volumes = ["hawser_database"] * dice.randrange(2)
+        # Only today's script refuses to replace a cluster that the Swarm remembers.
+        engine.state["configs"] = [config for config in engine.state["configs"]
+                                   if name_of(config) != "hawser_cluster"]
     for service in engine.services().values() if event == 2 else ():
         service["Spec"]["Labels"]["hawser.stack"] = "1"
 
@@ -99,12 +108,16 @@ def corrected(service):
     """The specification without what is meant to differ."""
     spec, container = service["Spec"], container_spec(service)
     spec["Labels"].pop("hawser.image", None)  # the image's content
+    spec["Labels"].pop("hawser.defaults", None)
+    if "hawser.file" in spec["Labels"]:
+        spec["Labels"]["hawser.file"] = [line for line in base64.b64decode(
+            spec["Labels"]["hawser.file"]).decode().splitlines() if not line.startswith(ADDED)]
     # The sum of the options had the default network once for each other one.
     if len(spec["TaskTemplate"].get("Networks", ())) > 2:
         del spec["Labels"]["hawser.form"]
     # The consent ends at a time of the clock.
     container["Env"] = sorted(entry for entry in container.get("Env", ())
-                              if not entry.startswith("HACTL_CONSENT_UNTIL="))
+                              if not entry.startswith(("HACTL_CONSENT_UNTIL=", *ADDED)))
     # Mounts now stand as `docker service update` orders them; the client shuffles equal secrets.
     for key in "Mounts", "Secrets":
         container[key] = sorted(container.get(key, ()), key=str)
@@ -150,6 +163,11 @@ def test_both_scripts_give_the_same_services_and_refusals(seed, tmp_path):
             before = copy.deepcopy((engine.state, engine.registry))
             label_images(ROOT, engine)
             new, said = outcome(engine, words, tmp_path / "new/deploy/hawser")
+            if "To continue, run: " in said:  # the last release took silence for consent
+                words.append("--force")
+                engine.state, engine.registry = copy.deepcopy(before)
+                label_images(ROOT, engine)
+                new, said = outcome(engine, words, tmp_path / "new/deploy/hawser")
             engine.state, engine.registry = copy.deepcopy(before)
             label_images(tree, engine)
             # Without WITNESS_IPS, the old script can crash on --witness beside HA_TLS_DIR.

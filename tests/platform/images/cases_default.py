@@ -6,11 +6,9 @@ from harness import ROOT, check, only_full, read, scenario, wait_for
 import engines
 from machine import AS_PLUGIN, COMPOSE, NODES
 import pages
-import shipped
 
 LIMITS_MB = {"database": 380, "pgpool": 120, "pgbouncer": 120}
 LABELS = ("title", "description", "licenses", "version", "revision", "base.name")
-POLICY = ("HA_FAILOVER", "HA_SYNC")
 PAGE = "docs/install/compose.md"
 NEAREST_VECTOR = """cd /tmp
 runuser -u postgres -- sh -ec 'initdb -N -A trust data; pg_ctl -D data -l log start' >/dev/null
@@ -62,17 +60,7 @@ def check_as_confined_as_the_stack(machine):
         modes = machine.exec(service, "sh", "-c", "stat -c '%a %U' /run/secrets/*").stdout
         check(set(modes.splitlines()) == {"400 root"}, f"the secrets of {service}: {modes}")
     known = machine.exec("pgpool", "ls", "/run/secrets").stdout.split()
-    check(known == ["pcp_pass", "pooler_secret", "starting"], f"the gateway has {known}")
-
-
-@only_full
-def compose_keeps_the_policy_of_volumes_from_before_the_starting_settings(machine, _note):
-    machine.load(machine.build("database"), machine.build("pgpool"))
-    machine.compose("run --rm secrets")
-    machine.compose("run --rm secrets rm /secrets/starting")
-    machine.compose("up --detach db1 db2 db3")
-    machine.wait_ready()
-    check("(HA_SYNC=on)" in machine.status(), machine.status())
+    check(known == ["pcp_pass", "pooler_secret"], f"the gateway has {known}")
 
 
 @scenario
@@ -84,8 +72,9 @@ def compose_forms_a_cluster_that_fails_over_and_keeps_its_data(machine, _note):
     machine.wait_ready()
     check("Ready for a failover" in machine.shell(status).stdout, "the status is not ready")
     check_as_confined_as_the_stack(machine)
-    said = machine.status()
-    check(all(f"({name}={shipped.starting()[name]})" in said for name in POLICY), said)
+    wait_for("the defaults of three members", lambda: all(
+        line in machine.status() for line in ("(HA_FAILOVER=auto)", "(HA_SYNC=quorum)")),
+        90, 0.5, saw=machine.status)
 
     export, write = lines_of("Connect")[0].splitlines()
     login = f"export PGPASSWORD={machine.shell(export + '; echo $PGPASSWORD').stdout.strip()}\n"

@@ -159,7 +159,7 @@ def a_deployment_refuses_another_c_library_and_another_major(machine, _note):
     machine.lab.join(machine.node)
     with open(f"{machine.lab.dir}/hawser.env", "w", encoding="ascii") as f:
         f.write(f"PRIMARY_IP={machine.node.ip}\nPGPOOL_PUBLISH_MODE=host\n"
-                "PGPOOL_ENDPOINT_MODE=dnsrr\n")
+                "PGPOOL_ENDPOINT_MODE=dnsrr\nHAWSER_FIREWALL=off\n")
 
     def hawser(command, image, status=0):
         done = machine.shell(f"HAWSER_DATABASE_IMAGE={image} {command} --env {f.name} "

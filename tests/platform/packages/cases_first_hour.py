@@ -14,7 +14,6 @@ import engines
 import lab as labs
 import neighbours
 import pages
-import shipped
 import sshd
 
 REGISTRY = f"{engines.NET}.1:5000"
@@ -51,10 +50,9 @@ def step(reader, heading):
     return reader.next_block("").strip()
 
 
-def lines_of_file(reader, n_own=0):
+def lines_of_file(reader):
     lines = read(f"{reader.dir}/deploy/hawser.env").splitlines()
-    n_others = len(lines) - n_own - len(shipped.starting(3, where="swarm"))
-    check(n_others <= 20, f"init wrote {n_others} lines besides the starting settings: {lines}")
+    check(len(lines) <= 20, f"the file has {len(lines)} lines: {lines}")
     return dict(line.split("=", 1) for line in lines)
 
 
@@ -76,11 +74,11 @@ def prepare(lab, reader, nas):
                    "--notify: ntfy: it refuses the connection")
     check(neighbours.TOPIC not in said, "the token shows")
     reader.shell("echo mine >deploy/backup-key")
-    refused(reader, f"{init} --backup {nas.repository} --notify none",
-            "was not created by init")
+    refused(reader, f"{init} --backup {nas.repository} --notify none", "--save FILE")
+    unencrypted = f"{init} --backup {nas.repository} --notify none --encrypt off"
+    refused(reader, unencrypted, "was not created by init")
     reader.shell("grep -q mine deploy/backup-key && rm deploy/backup-key")
-    refused(reader, f"{init} --backup {nas.repository} --notify none", "must be authorized",
-            "the backup repository does not work")
+    refused(reader, unencrypted, "must be authorized", "the backup repository does not work")
     check(read(f"{reader.dir}/deploy/hawser.env") == example, "a refused answer is in the file")
     left = lab.nodes[0].docker("secret", "ls", "-q").stdout + \
         lab.nodes[0].docker("service", "ls", "-q").stdout
@@ -88,7 +86,7 @@ def prepare(lab, reader, nas):
     nas.admit(f"{reader.dir}/deploy/backup-key.pub")
     at_a_terminal(reader, init, nas.repository, nas.topic, "")
     written = lines_of_file(reader)
-    check(written.items() >= shipped.starting(3, where="swarm").items(), f"{written}")
+    check(not {"HA_SYNC", "HAWSER_FIREWALL", "PGPOOL_LOCAL"} & set(written), f"{written}")
     check(read(f"{reader.dir}/deploy/hawser.env.example") == example, "the example is lost")
     check(not os.path.exists(f"{reader.dir}/deploy/backup-key"), "the private key is left")
     copy = os.path.join(lab.nodes[1].dir, "home", "hawser-deploy", "hawser.env")
@@ -252,7 +250,7 @@ def lose_all_machines(lab, reader, app):
     cases_release.wait_said(reader, "deploy/hawser status", "Ready for a failover")
     declared = reader.shell(f"{IN_DATABASE}hactl settings show")
     check(all(text in declared for text in (RULE, "work_mem = 16MB", "dc = north")), declared)
-    check(lines_of_file(reader)["HA_SYNC"] == "quorum", "the policy is another")
+    cases_release.wait_said(reader, "deploy/hawser status", "(HA_SYNC=quorum)")
     lab.load_saved(lab.nodes[2], name="neighbours")
     app = neighbours.Miniflux(lab, reader.shell("deploy/hawser app add shop 2>/dev/null"),
                               lab.nodes[2])
@@ -303,7 +301,7 @@ def awkward_swarm(lab, reader):
     os.mkdir(shared)
     os.chown(shared, 999, 999)
     reader.shell("echo HAWSER_MEMORY=2GB >>deploy/hawser.env")
-    init = f"deploy/hawser init --backup {shared} --notify none"
+    init = f"deploy/hawser init --backup {shared} --notify none --firewall off"
     second.exec("mount", "-t", "tmpfs", "-o", "uid=999", "tmpfs", shared)
     refused(reader, init, "from n2", "cannot find the test file that another node wrote")
     second.exec("umount", shared)
@@ -311,8 +309,7 @@ def awkward_swarm(lab, reader):
     for text in ("docker node promote", "public address of n2", "--dispatcher-heartbeat 10s",
                  "new commits are stored on only one machine"):
         check(text in said, f"no {text!r} in: {said}")
-    check(lines_of_file(reader).items() >= {**shipped.starting(2, 1), "HAWSER_MEMORY": "2GB",
-                                            "PGPOOL_NUM_INIT_CHILDREN": "50"}.items(), "the file")
+    check("PGPOOL_NUM_INIT_CHILDREN=50 " in said, f"the limit does not size the gateways: {said}")
     said = reader.shell("deploy/hawser deploy --wait", seconds=900)
     check("overlaps with the machines' addresses" in said and TEST_RESTORED in said, said)
     sql = f"{IN_DATABASE}hactl query -c "
@@ -336,14 +333,15 @@ def without_ssh(lab, reader):
         reader.shell("echo PGBACKREST_REPO1_STORAGE_VERIFY_TLS=n >>deploy/hawser.env")
         init = (f"deploy/hawser init --registry {REGISTRY}/shop --notify none --failover declared "
                 f"--backup s3://bucket/hawser/ --s3-endpoint {server} --s3-region here "
-                "--backup-key key.txt")
+                "--backup-key key.txt --save first.tar.gz")
         labs.write_private(f"{reader.dir}/key.txt", f"{key[0]}\nanother-secret\n")
         refused(reader, init, f"docker login {REGISTRY}")
         reader.shell(f"echo {password} | docker login -u me --password-stdin {REGISTRY}")
         refused(reader, init, "403", "the backup repository does not work")
         labs.write_private(f"{reader.dir}/key.txt", f"\ufeff{key[0]}\r\n\r\n{key[1]} \r\n")
         check("no failover is possible" in reader.shell(init), "two voters are not named")
-        check(key[1] not in str(lines_of_file(reader, n_own=1)), "the key is in the file")
+        reader.shell("tar -tf first.tar.gz | grep -c secrets/hawser_backup_ | grep -x 3")
+        check(key[1] not in str(lines_of_file(reader)), "the key is in the file")
         said = reader.shell("deploy/hawser deploy --wait", seconds=900)
         check(TEST_RESTORED in said and "failover declared" in said, said)
         check("hawser_url_shop" in reader.shell("deploy/hawser app add shop"), "no lines")

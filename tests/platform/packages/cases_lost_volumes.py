@@ -53,9 +53,10 @@ def lose_the_volumes(lab, reader, cluster):
     for node in lab.nodes:
         wait_for("the volume to be free", lambda node=node: node.docker(
             "volume", "rm", "hawser_database", check=False).returncode == 0, 120, every=1)
-    said = reader.shell("deploy/hawser deploy --wait", seconds=1200)
+    said = hour.refused(reader, "deploy/hawser deploy --wait", "--new-cluster")
     check(f"restore --cluster {cluster} --latest" in said
           and re.search(rf"{cluster} +hawser +20", said), said)
+    reader.shell("deploy/hawser deploy --wait --new-cluster", seconds=1200)
     hour.refused(reader, "deploy/hawser restore --latest --force", cluster)
     reader.open("Restore after losing the volumes", pages.RECOVERY)
     command = re.sub("[0-9a-f]{16}", cluster, reader.next_block("").strip())

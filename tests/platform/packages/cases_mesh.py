@@ -1,7 +1,7 @@
 """The shipped stack on Swarm's own network path: `ingress` from outside, `vip` from another stack.
 
-Of hawser.env, only the addresses and HA_FAILOVER are changed. Both applications are a Django with
-default settings and the manual's sysctls.
+Of hawser.env, only the addresses, the number of gateways and the firewall are changed. Both
+applications are a Django with default settings and the manual's sysctls.
 """
 import contextlib
 import shutil

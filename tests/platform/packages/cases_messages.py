@@ -20,7 +20,8 @@ class Year:
     def __init__(self, lab, reader, nas):
         self.lab, self.reader, self.nas = lab, reader, nas
         hour.begin(lab, reader)
-        init = f"deploy/hawser init --backup {nas.repository} --notify {nas.topic}"
+        init = (f"deploy/hawser init --backup {nas.repository} --notify {nas.topic} "
+                "--encrypt off --firewall off")
         hour.refused(reader, init, "must be authorized")
         nas.admit(f"{reader.dir}/deploy/backup-key.pub")
         reader.shell(f"{init}; deploy/hawser deploy --wait", seconds=1200)

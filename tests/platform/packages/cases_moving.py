@@ -145,9 +145,6 @@ def take_over(lab, reader):
     reader.shell("deploy/hawser app password notes --new", seconds=900)
     new = password_of(reader)
     check(logs_in(lab, new) and not logs_in(lab, old), "a gateway has the old password")
-    reader.shell("echo PGPOOL_SCRAM=all >>deploy/hawser.env; deploy/hawser deploy --wait",
-                 seconds=900)
-    check(logs_in(lab, new), "the way over locks it out")
     reader.shell("deploy/hawser app remove notes --drop-data")
     check("notes" not in reader.shell("docker secret ls"), "a secret stays")
 

@@ -40,6 +40,7 @@ def install(lab, reader):
 def take_new_files(reader, name):
     reader.dir = shutil.copytree(hour.release_files(), f"{reader.lab.dir}/{name}")
     labs.write_private(f"{reader.dir}/shell", "")
+    reader.functions = "export HAWSER_FIREWALL=off PGPOOL_SCRAM=all; "  # an update's choices
 
 
 def in_all_tasks(lab, line, n_gateways=3):
@@ -146,7 +147,8 @@ def expel_and_rotate(lab, reader):
     said = reader.shell("deploy/hawser rotate cluster", seconds=1500)
     check("hawser_ha_secret is no longer accepted" in said, said)
     reader.shell(f"{hour.IN_DATABASE}hactl restart n1 n2 --force")
-    reader.shell(f"sed -i 's/,{lost.ip}//' deploy/hawser.env; deploy/hawser deploy --wait")
+    reader.shell(f"sed -i 's/,{lost.ip}//' deploy/hawser.env; "
+                 "deploy/hawser deploy --wait --force")
     reader.shell(f"{hour.IN_DATABASE}hactl query -c 'CREATE TABLE afterwards ()'")
 
 

@@ -138,7 +138,8 @@ def follow_swarm(lab, reader):
     sshd.start(lab, *lab.nodes)
     reader.open("3.", pages.BY_HAND)
     edit("PGPOOL_DEPLOY_MODE=global",  # without a routing mesh, each machine needs a gateway
-         "PGPOOL_NUM_INIT_CHILDREN=16",
+         "PGPOOL_NUM_INIT_CHILDREN=16", "HA_FAILOVER=declared",
+         f"HAWSER_FIREWALL_ALLOW={engines.NET}.1",  # the lab's client
          *(f"{name}={value}" for name, value in stacks.WITHOUT_IPVS.items()))
     reader.type()
     reader.open("4.", pages.BY_HAND)

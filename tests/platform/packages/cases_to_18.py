@@ -77,7 +77,7 @@ def install(lab, reader):
     os.mkdir(backups)
     os.chown(backups, 999, 999)
     hour.begin(lab, reader)
-    reader.shell(f"deploy/hawser init --backup {backups} --notify none")
+    reader.shell(f"deploy/hawser init --backup {backups} --notify none --firewall off")
     reader.shell("deploy/hawser deploy --wait", seconds=900)
 
 

@@ -68,7 +68,7 @@ class Mesh:
             self.lab.join(node)
         first.docker("swarm", "update", "--dispatcher-heartbeat", "30s")  # emulation is slow
         self.join_entry()
-        self.edit(first, HA_FAILOVER="auto")
+        self.edit(first, PGPOOL_REPLICAS="2", HAWSER_FIREWALL="off")
         self.hawser("secrets")
         self.hawser("deploy", "--wait")
 

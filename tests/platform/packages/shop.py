@@ -38,8 +38,8 @@ def install(lab, reader):
     """A new installation with the application shop. -> the lines for its stack"""
     hour.begin(lab, reader)
     load_image(lab)
-    reader.shell("deploy/hawser init --backup none --notify none; deploy/hawser deploy --wait",
-                 seconds=1200)
+    reader.shell("deploy/hawser init --backup none --notify none --firewall off; "
+                 "deploy/hawser deploy --wait", seconds=1200)
     printed = reader.shell("deploy/hawser app add shop 2>/dev/null", seconds=900)
     reader.shell(f"{hour.IN_DATABASE}hactl query -d shop -c "
                  "'SET ROLE shop; CREATE TABLE orders (id serial)'")

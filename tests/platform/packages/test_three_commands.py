@@ -52,8 +52,8 @@ class Tutorial:
         cases_rented.allow_containers(self.lab, reader)
         hour.begin(self.lab, reader)
         init = hour.step(reader, "3.")
-        hour.refused(reader, f"{init} --backup {nas.repository} --notify none </dev/null",
-                     "must be authorized")
+        hour.refused(reader, f"{init} --backup {nas.repository} --notify none --encrypt off "
+                     "</dev/null", "must be authorized")
         nas.admit(f"{reader.dir}/deploy/backup-key.pub")
         self.check_output("init", hour.at_a_terminal(reader, init, nas.repository, nas.topic, ""))
         reader.log_in(self.lab.nodes[1])

@@ -184,10 +184,11 @@ def an_interrupted_deployment_is_repeated_and_an_old_file_is_named(stack, note, 
             check("HA_SYNC=quorum" in stack.in_container(node, "env").stdout, f"{node.name} is old")
         kept = stack.script("deployed").stdout
         check("\nHA_SYNC=quorum\n" in kept and "$HOME" not in kept, kept)
-        said = stack.deploy().stderr
+        said = stack.deploy(HA_SYNC="off").stderr
         check("HA_SYNC: quorum -> off" in said and "weakens synchronous commits" in said
               and "one task at a time: database\n" in said, said)
         events = json.loads(stack.hactl(stack.wait_ready(), "events", "--json").stdout)
         check(any(e["event"] == "policy_weakened" and "HA_SYNC" in e["text"] for e in events),
               f"no event: {events[-5:]}")
         check(task_ids(stack, "pgpool") == gateways, "a gateway was replaced")
+        stack.deploy()

@@ -60,7 +60,8 @@ def check_unfit_nodes_are_named(stack):
     third.docker("rmi", stacks.IMAGES[1])
     second.docker("run", "-d", "--name", "squatter", "-p", "8008:80", "--entrypoint", "sleep",
                   stacks.IMAGES[1], "600")
-    done = stack.script("check", check_status=False, **dict.fromkeys(stacks.WITHOUT_IPVS))
+    done = stack.script("check", check_status=False, PGPOOL_PUBLISH_MODE="ingress",
+                        PGPOOL_ENDPOINT_MODE=None)
     second.docker("rm", "-f", "squatter")
     for wanted in (f"{third.name} does not have the image {stacks.IMAGES[1]}",
                    f"ssh-copy-id {third.ip}",

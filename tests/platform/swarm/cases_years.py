@@ -42,9 +42,11 @@ def edit(stack, **changes):
     stack.reader.write_file({k: v for k, v in stack.variables().items() if v is not None})
 
 
-def start_over(stack, n_members=3, **env):
+def start_over(stack, n_members=3, is_forgotten=True, **env):
     """No stack and no data; the reader's hawser.env has these variables."""
     remove_stack(stack)
+    if is_forgotten:
+        stack.manager().docker("config", "rm", f"{NAME}_cluster", f"{NAME}_defaults", check=False)
     stack.members, stack.primary = stack.lab.nodes[:n_members], stack.lab.nodes[0]
     stack.failover = "auto"
     stack.env = {k: v for k, v in stack.env.items()

@@ -6,7 +6,6 @@ from harness import check, only_full
 import pages
 from cases_years import says, start_over
 from shared import wait_gateways
-import shipped
 import sshd
 from stack import labs
 
@@ -30,9 +29,9 @@ def repair_swarm(reader, last, note):
 
 @only_full
 def the_last_machine_takes_writes_and_gets_two_new_ones(stack, note, _is_full):
-    """A new installation; every command is typed from the manual."""
+    """Every command is typed from the manual."""
     reader = stack.reader
-    start_over(stack, **shipped.starting(where="swarm"))
+    start_over(stack, HA_SYNC="quorum")
     reader.shell("deploy/hawser deploy --wait")
     *lost, last = stack.members
     stack.sql(stack.wait_ready().ip, "CREATE TABLE orders AS SELECT 1 AS n", check_status=True)
@@ -64,7 +63,8 @@ def the_last_machine_takes_writes_and_gets_two_new_ones(stack, note, _is_full):
     stack.primary = last
     variables = {k: v for k, v in stack.variables().items() if v is not None}
     reader.edit(variables)
-    says(type_block(), "the primary accepts writes")
+    says(reader.shell(f"{reader.next_block('').strip()} --force", last, seconds=900),
+         "the primary accepts writes")
     check(len(stack.status(last)["declaration"]["members"]) == 1, "a dead member is still listed")
 
     join = re.search(r"docker swarm join --token \S+ \S+", type_block())[0]

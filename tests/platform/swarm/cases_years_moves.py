@@ -45,7 +45,7 @@ def a_dead_primary_is_replaced_by_a_machine_with_another_address(stack, _note, _
         stack.members.append(new)
         stack.primary = successor
         edit(stack)
-        reader.shell("deploy/hawser deploy --wait")
+        reader.shell("deploy/hawser deploy --wait --force")
         stack.wait_ready(successor)
         listed = {m["address"] for m in stack.status(successor)["members"]}
         check(listed == {n.ip for n in stack.members}, f"the members are {listed}")

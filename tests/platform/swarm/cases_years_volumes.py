@@ -8,11 +8,12 @@ LABEL = '{{index .Spec.Labels "hawser.HA_CLUSTER_ID"}}'
 
 @only_full
 def empty_nodes_wait_for_the_cluster_of_a_removed_stack(stack, _note, _is_full):
-    """It begins as a script of an earlier release starts over. Then all volumes are there and
+    """It begins with a deployment after the loss of all volumes. Then all volumes are there and
     empty, as without their disks. No cluster is left, so this is the last scenario."""
-    start_over(stack)
-    check("a new cluster is created" in stack.deploy().stderr,
-          "the former cluster was not remembered")
+    start_over(stack, is_forgotten=False)
+    done = stack.script("deploy", check_status=False)
+    check(done.returncode == 1 and "--new-cluster" in done.stderr, "the cluster is not remembered")
+    stack.script("deploy", "--wait", "--new-cluster")
     own = stack.status(stack.wait_ready())["cluster_id"]
     check(stack.service("database", LABEL) == own, "the next task would not know its cluster")
     check(not stack.ask_swarm("service", "ps", "-q", "--filter", "desired-state=shutdown",
@@ -25,7 +26,7 @@ def empty_nodes_wait_for_the_cluster_of_a_removed_stack(stack, _note, _is_full):
         node.docker("run", "--rm", "--network", "none", "-v", f"{NAME}_database:/v", "-w", "/v",
                     stack.variables()["HAWSER_DATABASE_IMAGE"], "sh", "-ec",
                     "mkdir .away; mv hawser data .away")
-    done = stack.script("deploy", check_status=False)
+    done = stack.script("deploy", check_status=False, HA_CLUSTER_ID=own)
     check(done.returncode == 1 and "EMPTY: " in done.stderr and not stack.writable(),
           done.stdout + done.stderr)
     check(stack.service("pgpool", LABEL) == own, "the gateways do not know their cluster")

@@ -8,7 +8,7 @@ BACKUP_KEY = "key of the backup 5"
 NODE_PASSWORD = "of node's pg: 9"
 LABEL = "database.dc=berlin"  # of the first node
 
-CONF = "work_mem = 5MB\nlog_line_prefix = '%m | %p '\n"
+CONF = "work_mem = 5MB\nlog_line_prefix = '%m | %p '\nmax_connections = 100\n"
 HBA = "host all intern all reject\n"
 SOURCED = """\
 file_env SHOP_PASSWORD

@@ -26,9 +26,12 @@ SECRETS = ("superadmin_pass", "replication_pass", "ha_secret", "observer_secret"
            "breakglass_secret", "pooler_secret", "pcp_pass")
 GATEWAY_PORT = 9999
 READ_PORT = 9998
-# All that differs from the shipped stack. A kernel without IPVS has no routing mesh and no virtual
-# addresses, so a client of the gateways tries each node in turn (Stack.mesh()).
+# A kernel without IPVS has no routing mesh and no virtual addresses, so a client of the gateways
+# tries each node in turn (Stack.mesh()).
 WITHOUT_IPVS = {"PGPOOL_PUBLISH_MODE": "host", "PGPOOL_ENDPOINT_MODE": "dnsrr"}
+# The lab's client is outside the Swarm, and the scenarios count services. The suite packages has
+# the defaults.
+PLAIN = {"HAWSER_FIREWALL": "off", "HAWSER_MEMORY_RESERVATION": "off", "HAWSER_LOG_SIZE": "off"}
 BOOKWORM = ("DEBIAN=bookworm",)
 IMAGES = ("hawser-database:test", "hawser-pgpool:test")
 
@@ -85,7 +88,7 @@ class Stack:
     def variables(self, **more):
         ips = [n.ip for n in self.members]
         primary = more.get("PRIMARY_IP", self.primary.ip)
-        return {**shipped.settings(), "STACK": NAME, "PRIMARY_IP": primary,
+        return {**shipped.swarm_defaults(), **PLAIN, "STACK": NAME, "PRIMARY_IP": primary,
                 "REPLICAS_IP": ",".join(i for i in ips if i != primary),
                 "HA_FAILOVER": self.failover, "POSTGRES_USER": USER, "POSTGRES_DB": USER,
                 "HAWSER_DATABASE_IMAGE": IMAGES[0], "HAWSER_PGPOOL_IMAGE": IMAGES[1],
@@ -97,7 +100,9 @@ class Stack:
         self.lab.load(self.builder.run_dir, f"hawser-{target}:test", name=target)
 
     def script(self, *words, check_status=True, seconds=400, folder=None, **changes):
-        """deploy/hawser with an environment file of these variables (None: left out)."""
+        """deploy/hawser with an environment file of these variables (None: left out).
+
+        Scenarios change settings back and forth, so it agrees to what a deployment asks."""
         path = f"{folder or self.dir}/hawser.env"
         values = {k: v for k, v in self.variables(**changes).items() if v is not None}
         with open(path, "w", encoding="utf-8") as f:
@@ -107,6 +112,9 @@ class Stack:
                    check=False, timeout=seconds,
                    env={"PATH": sshd.search_path(self.lab), "LANG": "C.UTF-8", "HOME": self.dir,
                         "DOCKER_HOST": f"unix://{manager.dir}/docker.sock"})
+        if done.returncode != 0 and "--force" not in words and "To continue, run: " in done.stderr:
+            return self.script(*words, "--force", check_status=check_status, seconds=seconds,
+                               folder=folder, **changes)
         if check_status and done.returncode != 0:
             raise labs.LabError(f"hawser {' '.join(words)}: {done.stdout}{done.stderr}")
         return done
