@@ -156,6 +156,22 @@ has_unasked_weakening(const struct deployment *d)
     return false;
 }
 
+/* A primary hands over when it restarts. Its agent knows what a standby would lack, such as the
+ * rows of unlogged tables that it cannot convert. An agent before 0.7.0 converts none. */
+static void
+demand_consent_to_switchover(const struct deployment *d)
+{
+    const char *loss = picture_text(d->status, "at_risk");
+
+    if (*loss != '\0' && *d->swarm.head != '\0' && !d->migrates &&
+        running_list(d, "REPLICAS_IP").n > 0 && list_has(d->plan.restarts, "database")) {
+        STEP(demand_consent,
+             format("this deployment restarts the primary, so a standby takes over, and you "
+                    "would lose %s",
+                    loss));
+    }
+}
+
 static void
 check_settings(struct deployment *d)
 {
@@ -231,6 +247,7 @@ deploy_check(struct deployment *d)
     } else if (has_unasked_weakening(d)) {
         STEP(demand_consent, format("this deployment %s", weakenings));
     }
+    demand_consent_to_switchover(d);
     defaults_record(d);
     if (d->hides_encryption) {
         STEP(comment_out, "HA_BACKUP_ENCRYPTION");

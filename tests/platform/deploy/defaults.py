@@ -173,7 +173,19 @@ def a_rollback_that_removes_an_extension_needs_consent():
             yield done.stderr
 
 
-CHECKS = (each_way_of_installing_gives_the_same_stack,
+def a_restart_that_would_empty_unlogged_tables_needs_consent():
+    with Swarm() as swarm:
+        swarm.write("env", MEMBERS)
+        swarm.hawser("deploy")
+        swarm.status = swarm.healthy_status() | {"at_risk": "the rows of unlogged tables"}
+        swarm.hawser("deploy")
+        swarm.write("env", MEMBERS + "HA_SICK_MS=20000\n")
+        yield from says(swarm.hawser("deploy", "the rows of unlogged tables"), "deploy --force")
+        check("HA_SICK_MS=20000" not in swarm.task()["Env"], "the databases have restarted")
+
+
+CHECKS = (a_restart_that_would_empty_unlogged_tables_needs_consent,
+          each_way_of_installing_gives_the_same_stack,
           an_update_waits_for_the_choices_keeps_the_ports_and_can_be_rolled_back,
           an_update_names_the_line_of_the_example_file_and_accepts_the_old_values,
           the_defaults_stay_when_the_machines_change,
