@@ -27,8 +27,9 @@ def deploy(lab, checkout, env):
     release.use(lab, checkout)
 
 
-@pytest.mark.parametrize("old_env, new_env", ids=["debian", "swarm", "init"],
-                         argvalues=[({}, {}), (OF_THE_STACK_FILE, {}), (OF_INIT, OF_INIT)])
+@pytest.mark.parametrize("old_env, new_env", ids=["debian", "swarm", "init", "compose"],
+                         argvalues=[({}, {}), (OF_THE_STACK_FILE, {}), (OF_INIT, OF_INIT),
+                                    (OF_INIT, {})])
 def test_the_safe_defaults_begin_when_the_rollback_ends(place, old_env, new_env):
     """The owner has moved the primary with a command, so a restart must not look like an edit."""
     lab = place.cluster(start=False, env=old_env)
@@ -44,8 +45,9 @@ def test_the_safe_defaults_begin_when_the_rollback_ends(place, old_env, new_env)
         deploy(lab, checkout, env)
         assert policy(lab) == before
     mixed.release_level(lab, mixed.LEVEL)
-    wait_for("the defaults", lambda: policy(lab) == {("quorum", "auto", lab.nodes[1].ip)},
-             saw=lambda: policy(lab))
+    is_edited = old_env == OF_INIT and not new_env  # an edited file names its primary again
+    wanted = {("quorum", "auto", lab.nodes[0 if is_edited else 1].ip)}
+    wait_for("the defaults", lambda: policy(lab) == wanted, saw=lambda: policy(lab))
 
     old = clusters.wait_settled(lab)
     lab.cut(old)
