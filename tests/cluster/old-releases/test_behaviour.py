@@ -31,7 +31,7 @@ def variables(checkout, service):
     prefix = "HA_" if service == "database" else "PGPOOL_"
     defaults = re.findall(rf"^ +({prefix}\w+): \$\{{\1:-([^}}]*)\}}$", stack, re.M)
     return {name: old.get(name, default) for name, default in defaults
-            if name in old or name in shipped.settings()}
+            if name in old or name in shipped.swarm_defaults()}
 
 
 def errors_of_a_burst(gateway):

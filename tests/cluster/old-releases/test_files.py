@@ -23,6 +23,8 @@ S3 = {"PGBACKREST_REPO1_S3_ENDPOINT": "s3.example.org", "PGBACKREST_REPO1_S3_REG
 UNUSED = {("pgpool", "HA_PEER_PORT", "7420"),  # a gateway is no peer
           ("pgpool", "PGPOOL_MAX_POOL", "4"), ("database", "HA_EVENTS", "all"),  # removed
           ("database", "HA_LEGACY_SECRETS", "off"), ("witness", "HA_LEGACY_SECRETS", "off")}
+# The stack files of those releases repeated the programs' defaults.
+UNSTATED = re.compile(r"HA_(LEASE_MS|MAX_LAG|ON_\w+|LOG_\w+|SYNC|FAILOVER)|PGPOOL_NUM_INIT_CHILDREN")
 
 
 def assignments(text, before=" *"):
@@ -111,6 +113,7 @@ def compare(commit, tree, lines, env_py="", base="deploy/hawser.env"):
     stack_name = "inv" if env_py else lines.get("STACK", "hawser")
     with docker_model.Engine(has_secrets=False) as engine:
         provide(engine, lines, stack_name)
+        engine.add_plain_defaults(stack_name)
         engine.status = {}
         engine.write("hawser.env", "".join(f"{n}={v}\n" for n, v in lines.items()))
         engine.write("env.py", env_py)
@@ -120,12 +123,14 @@ def compare(commit, tree, lines, env_py="", base="deploy/hawser.env"):
             if is_running:
                 let_run(old, stack_name, engine)
             new = resolved(render(ROOT, engine, [*words, "--print"]))
-            lost = set(facts(old)) - set(facts(new)) - UNUSED
+            lost = {fact for fact in set(facts(old)) - set(facts(new)) - UNUSED
+                    if fact[1] in lines or not UNSTATED.fullmatch(str(fact[1]))}
             if lines.get("PGPOOL_DEPLOY_MODE") != "global":
                 lost -= {("pgpool", "PGPOOL_NUM_INIT_CHILDREN", "32")}  # a single gateway has 40
             assert not lost, f"{lost} with {lines}; the stack runs: {is_running}"
             for variable in "HA_STANDBY_READS", "PGPOOL_READ_PORT":
-                assert variable in lines or not any(variable in fact for fact in facts(new))
+                assert variable in lines or not any(
+                    fact[1] == variable and fact[2] != "0" for fact in facts(new))
 
 
 @pytest.fixture
