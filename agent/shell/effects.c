@@ -27,6 +27,7 @@
 #include "agent/shell/journal.h"
 #include "agent/shell/room.h"
 #include "agent/shell/schedule.h"
+#include "agent/shell/settings/adoption.h"
 #include "agent/shell/settings/document_edit.h"
 #include "agent/shell/upgrade/migration.h"
 #include "base/memory.h"
@@ -575,4 +576,5 @@ agent_run_effects(struct agent *agent, const struct effect_list *effects)
     journal_follow(agent);
     reports_follow(agent);
     watch_follow(agent);
+    agent_adoption_follow(agent);
 }

@@ -6,7 +6,6 @@
 #include "agent/shell/agent.h"
 #include "agent/shell/beat.h"
 #include "agent/shell/failover/diverged.h"
-#include "agent/shell/settings/adoption.h"
 #include "agent/shell/slots_lost.h"
 #include "agent/shell/upgrade/migration.h"
 #include "base/command_name.h"
@@ -78,7 +77,6 @@ step(struct agent *agent, const struct event *event)
     beat_follow(agent);
     api_figures_observe(&agent->figures, &agent->core, &e, &agent->effects);
     agent->run_effects(agent, &agent->effects);
-    agent_adoption_follow(agent);
     span_end(begun, "a step under rule %u", (unsigned)agent->core.rule);
 }
 

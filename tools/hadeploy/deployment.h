@@ -389,6 +389,8 @@ void firewall_deploy(const struct deployment *d);
 
 /* Gives the variables without a value the defaults of this stack. */
 void defaults_apply(struct deployment *d);
+/* Whether the running databases have the defaults of before 0.7.0. */
+bool defaults_are_former(const struct deployment *d);
 /* Adds those for which a task must look at the machines. Needs the images. */
 void defaults_ask_machines(struct deployment *d);
 void defaults_tell(const struct deployment *d);
@@ -406,7 +408,6 @@ defaults_max_connections(const struct deployment *d, bool turns_local_on, unsign
 
 /* A copy in which the variables without a value have the defaults of before 0.7.0. */
 json_t *former_defaults_added(const json_t *facts);
-bool former_defaults_are_deployed(const struct deployment *d);
 bool former_defaults_are_in(const struct deployment *d, const struct image *image);
 void former_defaults_demand_choices(const struct deployment *d);
 /* Needs the agents' status. */

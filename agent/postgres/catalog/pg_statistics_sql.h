@@ -6,6 +6,8 @@
 #ifndef HA_POSTGRES_PG_STATISTICS_SQL_H
 #define HA_POSTGRES_PG_STATISTICS_SQL_H
 
+#include "agent/postgres/sql/pg_sql.h"
+
 /* clang-format off */
 
 /* Takes the OIDs of the wanted databases, as "1,2," or "" for all. `hactl app` analyzes the
@@ -35,15 +37,6 @@
 #define SQL_LACKS_VACUUM \
     "pages >= 8 AND (c.relkind = 't' OR c.relallvisible < 0.8 * c.relpages) AND " \
     SQL_NOT_SINCE_PROMOTION("vacuum")
-
-/* PostgreSQL evaluates the expressions of indexes and statistics as the owner of their table. */
-#define SQL_MAY_RUN_FOREIGN_CODE \
-    "c.relowner IN (SELECT oid FROM pg_roles WHERE rolsuper)" \
-    " AND (EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid" \
-    "   AND (indexprs IS NOT NULL OR indpred IS NOT NULL))" \
-    "  OR EXISTS (SELECT FROM pg_statistic_ext WHERE stxrelid = c.oid AND 'e' = ANY (stxkind))" \
-    "  OR c.relhassubclass)" \
-    " AND EXISTS (SELECT FROM pg_proc JOIN pg_roles r ON r.oid = proowner WHERE NOT rolsuper)"
 
 /* Takes the command, the OID after which the list begins, a condition, and the length of the list.
  * Small system catalogs are left out, because every database has dozens of them. A TOAST table

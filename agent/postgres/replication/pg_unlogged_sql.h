@@ -9,7 +9,6 @@
 #ifndef HA_POSTGRES_PG_UNLOGGED_SQL_H
 #define HA_POSTGRES_PG_UNLOGGED_SQL_H
 
-#include "agent/postgres/catalog/pg_statistics_sql.h"
 #include "agent/postgres/sql/pg_sql.h"
 
 /* clang-format off */

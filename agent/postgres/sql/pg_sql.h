@@ -25,6 +25,15 @@
  * deadlock the agent's statement fails before a user's does. */
 #define SQL_SHORT_LOCK_WAITS "SET lock_timeout = '500ms';"
 
+/* PostgreSQL evaluates expressions of indexes and statistics as the owner of their table `c`. */
+#define SQL_MAY_RUN_FOREIGN_CODE                                                                   \
+    "c.relowner IN (SELECT oid FROM pg_roles WHERE rolsuper)"                                      \
+    " AND (EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid"                                    \
+    "   AND (indexprs IS NOT NULL OR indpred IS NOT NULL))"                                        \
+    "  OR EXISTS (SELECT FROM pg_statistic_ext WHERE stxrelid = c.oid AND 'e' = ANY (stxkind))"    \
+    "  OR c.relhassubclass)"                                                                       \
+    " AND EXISTS (SELECT FROM pg_proc JOIN pg_roles r ON r.oid = proowner WHERE NOT rolsuper)"
+
 /*
  * Around the statements that would fire event triggers, in one transaction, so that no other
  * session sees a trigger disabled. Before PostgreSQL 17 no setting stops those that are enabled

@@ -41,8 +41,8 @@ def a_repository_over_sftp_is_drilled_outlives_a_failover_and_restores(run):
 def an_sftp_server_gets_nothing_without_the_right_pin_and_key(run):
     nas = Server(run)
     lab = run.backed_up(nodes=1, start=False, HA_BACKUP=f"sftp://nobody@{HOST}{nas.files}/hawser",
-                        PGBACKREST_REPO1_SFTP_HOST_KEY_CHECK_TYPE="none", HA_BACKUP_ENCRYPTION="off",
-                        **{KEY: nas.key, PIN: nas.pins["ed25519"]})
+                        PGBACKREST_REPO1_SFTP_HOST_KEY_CHECK_TYPE="none",
+                        HA_BACKUP_ENCRYPTION="off", **{KEY: nas.key, PIN: nas.pins["ed25519"]})
     nas.start(lab)
     n1 = lab.nodes[0]
 

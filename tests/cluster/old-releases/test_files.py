@@ -24,7 +24,8 @@ UNUSED = {("pgpool", "HA_PEER_PORT", "7420"),  # a gateway is no peer
           ("pgpool", "PGPOOL_MAX_POOL", "4"), ("database", "HA_EVENTS", "all"),  # removed
           ("database", "HA_LEGACY_SECRETS", "off"), ("witness", "HA_LEGACY_SECRETS", "off")}
 # The stack files of those releases repeated the programs' defaults.
-UNSTATED = re.compile(r"HA_(LEASE_MS|MAX_LAG|ON_\w+|LOG_\w+|SYNC|FAILOVER)|PGPOOL_NUM_INIT_CHILDREN")
+UNSTATED = re.compile(
+    r"HA_(LEASE_MS|MAX_LAG|ON_\w+|LOG_\w+|SYNC|FAILOVER)|PGPOOL_NUM_INIT_CHILDREN")
 
 
 def assignments(text, before=" *"):

@@ -1,4 +1,5 @@
 """A restore under another stack name, and a deployment after the loss of all volumes."""
+import os
 import shutil
 
 import app_secrets

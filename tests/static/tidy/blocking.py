@@ -38,7 +38,7 @@ AUDIT = {
         config/config_passed.c opendir
         shell/settings/document.c document_file_save
         shell/membership/identity.c fs_replace
-        shell/membership/cluster_file.c small_file_replace statvfs
+        shell/membership/cluster_file.c small_file_replace
         shell/membership/move_disk.c document_file_save durable_save state_cache_save
         shell/findings/reports.c small_file_replace
         shell/main.c durable_save

@@ -60,6 +60,13 @@ static const struct scrub_facts SCRUB = {.passed_s = 88,
                                          .awaits_checkpoint = true,
                                          .failure = "it lags"};
 
+static void
+set_flags(struct status *s)
+{
+    s->cannot_connect = s->was_unreachable = s->stands_back = true;
+    s->is_scrubbing = s->is_damage_accepted = s->is_fresh_by_env = true;
+}
+
 static struct status
 a_status(void)
 {
@@ -181,8 +188,7 @@ a_status(void)
     s.heir = 94;
     s.backup_sum = 95;
     s.pg.settings.altered = 17;
-    s.cannot_connect = s.was_unreachable = s.stands_back = true;
-    s.is_scrubbing = s.is_damage_accepted = s.is_fresh_by_env = true;
+    set_flags(&s);
     return s;
 }
 

@@ -1,6 +1,6 @@
 /*
- * Goal:   pgbouncer_cancel.so changes no byte of a client, and takes nothing in a session for a
- *         cancel request, which other servers would get.
+ * Goal:   pgbouncer_cancel.so changes no byte of a client, except for the mark of a login without
+ *         TLS. It takes nothing in a session for a cancel request, which other servers would get.
  * Method: the library is linked in. The test plays PgBouncer, a client that sends the bytes, and
  *         two servers, all on the loopback interface.
  */
@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/require.h"
+#include "fence/gateway_login.h"
 #include "tests/unit/fuzz/fuzz.h"
 
 #define INPUT_MAX 16384 /* it fits into a socket that nobody reads yet */
@@ -85,6 +86,22 @@ forward(const uint8_t *data, size_t len)
     REQUIRE(poll(&other, 1, 0) == 0, "the other server gets nothing");
 }
 
+/* The mark is one byte in the role's name, so the packet's length changes too. */
+static bool
+is_only_marked(const uint8_t *got, const uint8_t *sent, size_t len)
+{
+    size_t at = len;
+    size_t n_changed = 0;
+
+    while (at > 0 && got[at] == sent[at - 1]) {
+        at--;
+    }
+    for (size_t i = 0; i < at; i++) {
+        n_changed += got[i] != sent[i];
+    }
+    return got[at] == (uint8_t)GATEWAY_PLAIN_BYTE && n_changed <= sizeof(uint32_t);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
@@ -105,8 +122,10 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     for (ssize_t n; n_got <= len && (n = recv(accepted, got + n_got, 1 + len / 3, 0)) > 0;) {
         n_got += (size_t)n;
     }
-    REQUIRE(n_got <= len && memcmp(got, data, n_got) == 0, "PgBouncer reads what was sent");
-    fuzz_was_read = n_got == len;
+    REQUIRE(n_got <= len ? memcmp(got, data, n_got) == 0
+                         : n_got == len + 1 && is_only_marked(got, data, len),
+            "PgBouncer reads what was sent");
+    fuzz_was_read = n_got >= len;
     /* A reset leaves no port in TIME_WAIT. */
     (void)setsockopt(
         accepted, SOL_SOCKET, SO_LINGER, &(struct linger){1, 0}, sizeof(struct linger));

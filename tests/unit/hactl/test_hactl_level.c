@@ -55,7 +55,7 @@ members_of_two_versions_are_told(void **state)
 
         if (i != 1) {
             (void)json_object_set_new(m, "version", json_string("0.2.0"));
-            (void)json_object_set_new(m, "level_highest", json_integer(10));
+            (void)json_object_set_new(m, "level_highest", json_integer(11));
         }
     }
     print_level(page, false, text, sizeof text);
@@ -67,8 +67,8 @@ members_of_two_versions_are_told(void **state)
     print_level(page, true, text, sizeof text);
     assert_non_null(strstr(
         text,
-        "cannot switch to level 10 until these members are reachable and updated: n2 (0.1.0)"));
-    (void)json_object_set_new(json_array_get(members, 1), "level_highest", json_integer(10));
+        "cannot switch to level 11 until these members are reachable and updated: n2 (0.1.0)"));
+    (void)json_object_set_new(json_array_get(members, 1), "level_highest", json_integer(11));
     print_level(page, false, text, sizeof text);
     assert_non_null(strstr(text, "becomes final soon"));
     (void)json_object_set_new(level, "wish", json_string("held"));

@@ -244,7 +244,7 @@ help_is_short_and_a_typo_gets_the_nearest_name(void **state)
         {{"restart", "n9"}, EXIT_REFUSED, "of the cluster hawser\n"},
         {{"explain", "111"},
          EXIT_YES,
-         "... of ... members are running with empty data\nWhat to do: Start"},
+         "and ... does not respond\nWhat to do: Start"},
         {{"explain", "111", "--json"}, EXIT_YES, "\"rule\": 111"},
     };
     struct said said;

@@ -109,7 +109,7 @@ follows_members(const struct deployment *d)
 {
     return below(d->status, "level.in_force") != NULL
                ? picture_int(d->status, "level.in_force") >= LEVEL_DEFAULTS
-               : !former_defaults_are_deployed(d);
+               : !defaults_are_former(d);
 }
 
 static void

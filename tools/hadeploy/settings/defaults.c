@@ -130,6 +130,12 @@ choose_for_new_stack(struct deployment *d)
     choose_time_zone(d);
 }
 
+bool
+defaults_are_former(const struct deployment *d)
+{
+    return is_ours(d, "database") && *label_of(d, "database", DEFAULTS_LABEL) == '\0';
+}
+
 /* `docker stack rm` leaves the cluster's ID, and applications keep their URLs. */
 static bool
 has_been_deployed(const struct deployment *d)

@@ -205,7 +205,7 @@ decide_push(struct deployment *d)
         image_refuse_unfinished_upgrade(&d->images[0]);
         versions_check_release(d);
     }
-    if (request.updates && former_defaults_are_deployed(d)) {
+    if (request.updates && defaults_are_former(d)) {
         survey_ask_agents(d);
         await_answers();
         secrets_find_generations(d);

@@ -40,12 +40,6 @@ former_defaults_added(const json_t *facts)
     return all;
 }
 
-bool
-former_defaults_are_deployed(const struct deployment *d)
-{
-    return is_ours(d, "database") && *label_of(d, "database", DEFAULTS_LABEL) == '\0';
-}
-
 /* An image that stays, and that this manager does not have, is what its service says. */
 bool
 former_defaults_are_in(const struct deployment *d, const struct image *image)
@@ -164,7 +158,7 @@ former_defaults_tell(const struct deployment *d)
 {
     struct list lines = {0};
 
-    if (!former_defaults_are_deployed(d) || former_defaults_are_in(d, d->images)) {
+    if (!defaults_are_former(d) || former_defaults_are_in(d, d->images)) {
         return;
     }
     add_changes_by_members(d, &lines);
