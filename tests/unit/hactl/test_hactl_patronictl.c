@@ -242,9 +242,7 @@ help_is_short_and_a_typo_gets_the_nearest_name(void **state)
         {{"help", "settings", "set"}, EXIT_YES, "usage: hactl settings"},
         {{"members", "--verbose"}, EXIT_YES, "| follower |"},
         {{"restart", "n9"}, EXIT_REFUSED, "of the cluster hawser\n"},
-        {{"explain", "111"},
-         EXIT_YES,
-         "and ... does not respond\nWhat to do: Start"},
+        {{"explain", "111"}, EXIT_YES, "and ... does not respond\nWhat to do: Start"},
         {{"explain", "111", "--json"}, EXIT_YES, "\"rule\": 111"},
     };
     struct said said;
