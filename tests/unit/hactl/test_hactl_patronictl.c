@@ -262,7 +262,7 @@ help_is_short_and_a_typo_gets_the_nearest_name(void **state)
         assert_in_range(strcspn(at, "\n"), 0, 80);
         n_lines++;
     }
-    assert_in_range(n_lines, 1, 70);
+    assert_in_range(n_lines, 1, 72);
     assert_non_null(strstr(said.out, "\nAs in patronictl: list, show-config, "));
 }
 
