@@ -64,7 +64,7 @@ def never_ends(run):
 
 @pytest.fixture
 def copy(tmp_path):
-    for name in ("dev", "tests/lib", "deploy"):
+    for name in ("dev", "tests/lib", "deploy", "agent/config"):
         shutil.copytree(f"{ROOT}/{name}", tmp_path / name)
     for name in ("test", "pytest.ini", "packages.txt", "tests/conftest.py"):
         shutil.copy(f"{ROOT}/{name}", tmp_path / name)
