@@ -5,6 +5,7 @@ import os
 import re
 
 import backups
+from defaults import load_release
 import docker_model
 from harness import check
 import rotations
@@ -46,6 +47,8 @@ def before_init():
     with Swarm(3, has_secrets=False, is_new=True) as swarm:
         swarm.answer_of_task = lambda service, _: (
             ("failed", "exit (64)") if service["Spec"]["Name"].endswith("_machines") else None)
+        load_release(swarm)
+        swarm.runs_checks = True
         swarm.write("key", "id\nsecret\n")
         yield swarm, ("init --backup s3://b/p --s3-endpoint s3.test --s3-region r --backup-key "
                       f"{swarm.dir}/key --notify none")
@@ -90,6 +93,8 @@ def one_command_turns_encryption_on_and_can_be_repeated():
     for place in S3, "HA_BACKUP=/mnt/b":
         with rotations.deployed(place) as swarm:
             with_backups(swarm)
+            load_release(swarm)
+            swarm.runs_checks = True
             before = swarm.variables()["HA_BACKUP"]
             swarm.hawser("encrypt-backups", "--save FILE")
             said = swarm.hawser("encrypt-backups", PGBACKREST_REPO1_CIPHER_PASS="my own")

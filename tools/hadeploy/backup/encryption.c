@@ -25,8 +25,11 @@ encryption_demand_choice(const struct deployment *d)
 {
     const bool is_wanted = env_is_set(SWITCH) ? env_equals(SWITCH, "on") : is_remote(d);
 
-    if (!env_is_set("HA_BACKUP") || !is_wanted || has_passphrase(d) ||
-        request.command == CMD_ENCRYPT_BACKUPS) {
+    if (!env_is_set("HA_BACKUP") || !is_wanted || has_passphrase(d)) {
+        return;
+    }
+    if (request.command == CMD_ENCRYPT_BACKUPS) { /* which creates it after `haagent --check` */
+        ADD(d->for_check, "-e", PASSPHRASE "=only-for-the-check");
         return;
     }
     TELL("fault HA_BACKUP: the backups have no passphrase, so anyone with access to their storage "

@@ -224,6 +224,9 @@ add_secrets_of_other_programs(struct deployment *d)
             put_text(d->extras, "HA_ENV_DIR", ENV_DIR);
             (void)add_mount(
                 d->additions, "database", "secret", secret, format(ENV_DIR "/%s", variable));
+            if (matches(variable, "^PGBACKREST_REPO[0-9]+_CIPHER_PASS$")) {
+                ADD(d->for_check, "-e", format("%s=only-for-the-check", variable));
+            }
         }
     }
 }
