@@ -180,7 +180,8 @@ def a_restart_that_would_empty_unlogged_tables_needs_consent():
         swarm.status = swarm.healthy_status() | {"at_risk": "the rows of unlogged tables"}
         swarm.hawser("deploy")
         swarm.write("env", MEMBERS + "HA_SICK_MS=20000\n")
-        yield from says(swarm.hawser("deploy", "the rows of unlogged tables"), "deploy --force")
+        said = swarm.hawser("deploy", "the rows of unlogged tables")
+        yield from says(said, "To continue", "--force")
         check("HA_SICK_MS=20000" not in swarm.task()["Env"], "the databases have restarted")
 
 
