@@ -36,8 +36,8 @@ def test_the_safe_defaults_begin_when_the_rollback_ends(place, old_env, new_env)
     release.use(lab, release.tree())
     lab.start()
     clusters.wait_settled(lab)
-    mixed.switch_over(lab, lab.nodes[1])
-    clusters.wait_settled(lab)
+    mixed.hactl_does(lab, "switchover", lab.nodes[1].ip)
+    assert clusters.wait_settled(lab) is lab.nodes[1]
     before = policy(lab)
     writers = place.writers(lab, threads=mixed.WRITERS, seconds=mixed.WRITERS_S)
 
