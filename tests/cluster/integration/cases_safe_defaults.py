@@ -33,14 +33,15 @@ def three_machines_with_only_their_addresses_lose_no_commit(run):
     lab.start()
     wait_settled(lab)
     writers = run.writers(lab, threads=2, seconds=3600)
+    declared = lab.nodes[0]  # naming it again would change nothing
     for round_number in range(FAILOVERS if run.is_full else 2):
         old = wait_settled(lab)
-        lagging = next(n for n in lab.nodes if n is not old)
+        lagging = next(n for n in lab.nodes if n not in (old, declared))
         cut_replication_and_power(lab, old, lagging)
         if round_number % 2 == 1:
             labs.wait_for("the declaration to be accepted",
                           lambda named=lagging: lab.hactl("declare", named.ip).returncode in (0, 5))
-            lab.wait_primary(lagging)
+            declared = lab.wait_primary(lagging)
         writers.wait_acks(labs.boottime_ns())
         old.start()
     wait_settled(lab)
