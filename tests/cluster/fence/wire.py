@@ -11,6 +11,7 @@ import socket
 import struct
 import termios
 
+import scram_client
 from waiting import Deadline, stretch
 
 
@@ -58,12 +59,13 @@ class Answer:
 
 class Session:
     def __init__(self, path, timeout=60, password=None, **options):
-        """`path` may be a connected socket, whose server asks for `password` in clear text."""
+        """`path` may be a connected socket, whose server asks for `password`."""
         self.sock = path if isinstance(path, socket.socket) else socket.socket(socket.AF_UNIX)
         self.sock.settimeout(timeout * stretch())
         if self.sock is not path:
             self.sock.connect(path)
         self.password = password
+        self.scram = scram_client.Exchange()
         self.buffer = b""
         options.setdefault("user", "postgres")
         options.setdefault("database", "postgres")
@@ -123,6 +125,10 @@ class Session:
             self.key = body
         elif kind == b"R" and body[3] == 3:
             self.send(b"p", self.password.encode() + b"\0")
+        elif kind == b"R" and body[3] == 10:
+            self.send(b"p", self.scram.begin())
+        elif kind == b"R" and body[3] == 11:
+            self.send(b"p", self.scram.prove(self.password.encode(), body[4:]))
         elif kind == b"E" and answer.error is None:
             for field in body.split(b"\0"):
                 if field[:1] == b"C":

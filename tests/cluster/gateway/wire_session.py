@@ -3,11 +3,7 @@
 A driver would hide what a gateway can get wrong: the order of messages, named portals, Flush, and
 the state of the transaction after each step.
 """
-import base64
 import contextlib
-import hashlib
-import hmac
-import os
 import re
 import socket
 import ssl
@@ -15,6 +11,7 @@ import struct
 from typing import NamedTuple
 
 from polling import socket_in
+import scram_client
 from waiting import NoAnswer, stretch
 
 ANSWER_S = 15
@@ -139,23 +136,15 @@ class Session:
             raise Broken("no answer" if isinstance(error, TimeoutError) else "closed") from error
 
     def log_in(self, password):
-        first = b"n=,r=" + base64.b64encode(os.urandom(18))
+        scram = scram_client.Exchange()
         while (answer := self.read_until("RZ")[-1])[0] == "R":
             method, challenge = struct.unpack("!i", answer[1][:4])[0], answer[1][4:]
             if method == CLEARTEXT:
                 self.send(message("p", strings(password)))
             elif method == SASL:
-                self.send(message("p", strings("SCRAM-SHA-256") + struct.pack("!i", len(first) + 3)
-                                  + b"n,," + first))
+                self.send(message("p", scram.begin()))
             elif method == SASL_CONTINUE:
-                nonce, salt, rounds = (part[2:] for part in challenge.split(b","))
-                salted = hashlib.pbkdf2_hmac("sha256", password, base64.b64decode(salt),
-                                             int(rounds))
-                key, final = hmac.digest(salted, b"Client Key", "sha256"), b"c=biws,r=" + nonce
-                signature = hmac.digest(hashlib.sha256(key).digest(),
-                                        b",".join((first, challenge, final)), "sha256")
-                proof = bytes(a ^ b for a, b in zip(key, signature))
-                self.send(message("p", final + b",p=" + base64.b64encode(proof)))
+                self.send(message("p", scram.prove(password, challenge)))
 
     def send(self, *messages):
         with self.watching():
