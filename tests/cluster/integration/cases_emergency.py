@@ -62,7 +62,8 @@ def the_last_standby_takes_writes_until_quorum_returns(run):
     for node in n1, n2:
         lab.hactl("members", "add", node.ip, check=True)
         node.start()
-        wait_mode_is_back(n3, "quorum")
+        wait_settled(lab)
+    wait_mode_is_back(n3, "quorum")  # two members commit asynchronously by default
     check(wait_settled(lab) is n3, "a member that has returned is the primary")
 
 
