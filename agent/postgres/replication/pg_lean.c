@@ -27,6 +27,7 @@
 #define NEEDED_STANDBY_MS 6000  /* for a standby's disk, if statements may fail soon */
 #define SPARE_STANDBY_MS 40000  /* for a standby's disk otherwise */
 #define CHECKPOINT_MS 600000
+#define CHECKPOINT_BYTES (2 << 20) /* for the small files that a checkpoint writes */
 
 struct pg_lean {
     struct pg_session *session;
@@ -52,6 +53,7 @@ on_checkpoint(void *data, const struct pg_answer *answer)
     pg_session_reset(lean->session);
 }
 
+/* On a disk without any free space, a checkpoint crashes the server before it removes WAL. */
 static void
 make_checkpoint(struct postgres *pg, uint64_t interval_ms)
 {
@@ -59,7 +61,8 @@ make_checkpoint(struct postgres *pg, uint64_t interval_ms)
     const uint64_t now = uv_now(pg->config.loop);
 
     if (now >= lean->checkpoint_ms + interval_ms && pg->op.type == PG_OP_NONE &&
-        !pg->look.are_logins_locked && !pg_session_is_busy(lean->session)) {
+        !pg->look.are_logins_locked && !pg_session_is_busy(lean->session) &&
+        surplus_free_bytes(pg) >= CHECKPOINT_BYTES) {
         lean->checkpoint_ms = now;
         lean->checkpoint_lsn = pg->facts.lsn;
         (void)pg_session_ask(lean->session, "CHECKPOINT", CHECKPOINT_MS, on_checkpoint, lean);

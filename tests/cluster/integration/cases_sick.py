@@ -230,6 +230,24 @@ def disk_full(run):
 
 
 @scenario
+def the_agent_asks_for_no_checkpoint_on_a_completely_full_disk(run):
+    """There is old WAL to remove, but the checkpoint that removes it would crash the server."""
+    lab = run.cluster(nodes=1, env=ENV, start=False)
+    node, = lab.nodes
+    small_disk(node, 1500)
+    lab.start()
+    wait_settled(lab)
+    node.sql("CREATE TABLE t ()", "SELECT pg_create_physical_replication_slot('holder', true)")
+    for _ in range(8):
+        node.sql("INSERT INTO t DEFAULT VALUES", "SELECT pg_switch_wal()")
+    node.sql("INSERT INTO t DEFAULT VALUES")
+    fill(node, 0)
+    node.wait_logged("ev=lean ")
+    node.sql("SELECT pg_drop_replication_slot('holder')")
+    labs.holds_for("the server to run", lambda: "PANIC" not in node.log_text(), 8)
+
+
+@scenario
 def disk_low_under_declared_is_an_alarm(run):
     """A nearly full disk under `declared`: an alarm, nothing moves, and it ends."""
     lab = run.cluster(failover="declared", env=ENV, start=False)
