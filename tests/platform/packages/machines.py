@@ -45,7 +45,8 @@ mount -t tmpfs tmpfs /run/systemd 2>/dev/null || true
 mount -t overlay -o "lowerdir=$1,upperdir=$2/disk,workdir=$2/work" overlay "$2/root"
 exec systemd-nspawn --quiet --boot --register=no --keep-unit --link-journal=no --console=pipe \
     --resolv-conf=off --timezone=off --directory "$2/root" --machine "$3" --hostname "$4" \
-    --network-namespace-path "/run/netns/$3" --kill-signal=SIGKILL --capability=CAP_IPC_LOCK
+    --network-namespace-path "/run/netns/$3" --kill-signal=SIGKILL \
+    --capability=CAP_IPC_LOCK,CAP_NET_ADMIN
 """
 HIERARCHIES = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd"]
 ENVIRONMENT = ["PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "DEBIAN_FRONTEND=noninteractive"]
