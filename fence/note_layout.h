@@ -19,6 +19,10 @@ enum note_kind {
     NOTE_FATAL = 'F',    /* the same of a process that the server cannot run without */
     NOTE_KILLED = 'K',   /* the postmaster says that a signal has ended a process */
 
+    /* Logins without TLS. The text is the role's OID, a blank, and its name (refusal_escape()). */
+    NOTE_CLEAR_TEXT = 'A', /* the role is exempt */
+    NOTE_CLEAR_TEXT_REFUSED = 'X',
+
     /* Hints of damage. The text is the OID of the session's database, a blank, and the message. */
     NOTE_PAGE = 'P',        /* a page is invalid, or cannot be read */
     NOTE_PAGE_IN_USE = 'U', /* a file cannot be opened, or a page must not be empty */

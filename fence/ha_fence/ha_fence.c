@@ -19,6 +19,7 @@
 #include "fence/ha_fence/access/refusals.h"
 #include "fence/ha_fence/access/replicator.h"
 #include "fence/ha_fence/activity/pressure.h"
+#include "fence/ha_fence/activity/private_log.h"
 #include "fence/ha_fence/activity/statistics.h"
 #include "fence/ha_fence/gateway/leftovers.h"
 #include "fence/ha_fence/gateway/outdated.h"
@@ -147,6 +148,7 @@ _PG_init(void)
     fence_init_newest();
     fence_init_asker();
     fence_init_statistics();
+    fence_init_private_log();
     fence_init_fresh(); /* after the replicator, whose login it asks about */
     fence_init_room(fence_init_room_files());
     define_settings();
@@ -166,6 +168,7 @@ _PG_init(void)
     fence_init_databases();
     fence_init_quota();  /* before the logins, which count the free places after it */
     fence_init_logins(); /* before the output: it is out of the way again when that begins */
+    fence_init_tls_check();
     if (!fence_is_off) {
         fence_init_commit();
         fence_init_output();

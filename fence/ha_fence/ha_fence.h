@@ -121,6 +121,7 @@ bool fence_commit_is_stored(uint64_t lsn);
 
 /* owned.c: ALTER SYSTEM for what the agent manages. */
 void fence_init_owned(void);
+const char *fence_reader_command(void); /* that users run: hactl or hawser */
 
 /* senders.c: the time limit of a member's WAL sender. */
 void fence_init_senders(void);

@@ -2,9 +2,10 @@
 # (shared_preload_libraries takes one), so it need not lie in the server's own directory.
 module_sources = files(
   'ha_fence.c',
-  'access/admission.c', 'access/databases.c', 'access/logins.c', 'access/members.c',
+  'access/admission.c', 'access/clear_text.c', 'access/protected_rows.c',
+  'access/databases.c', 'access/logins.c', 'access/members.c',
   'access/quota.c', 'access/read_only.c', 'access/refusals.c', 'access/replicator.c',
-  'activity/pressure.c', 'activity/query_texts.c', 'activity/statistics.c',
+  'activity/pressure.c', 'activity/private_log.c', 'activity/query_texts.c', 'activity/statistics.c',
   'catalog/catalog_locks.c', 'catalog/lookup_grant.c',
   'gateway/described.c', 'gateway/kept_settings.c', 'gateway/leftovers.c', 'gateway/outdated.c',
   'gateway/pooled.c', 'gateway/pooling.c', 'gateway/resting.c',

@@ -29,9 +29,11 @@
 #include "utils/timestamp.h"
 
 #include "fence/gateway_login.h"
+#include "fence/ha_fence/access/clear_text.h"
 #include "trust/secrets/pooler_login.h"
 
 static ClientAuthentication_hook_type prev_authentication = NULL;
+static ClientAuthentication_hook_type before_tls_check = NULL;
 static char *asked_login = NULL;
 
 /* The postmaster's memory, with the parsed rules. Only the sessions of a gateway's role keep it. */
@@ -79,6 +81,14 @@ needs_tls(char *role)
            method != matching_rule(role, true)->auth_method;
 }
 
+/* A `hostnossl` rule is the owner's explicit consent to clear text. */
+static bool
+allows_clear_text(char *role)
+{
+    return fence_is_gateway_role(role) || matching_rule(role, false)->conntype == ctHostNoSSL ||
+           fence_clear_text_is_allowed(role);
+}
+
 /* Beside a broken file of settings, a reload takes pg_hba.conf and leaves PgReloadTime alone. */
 int64_t
 fence_rules_changed_at(void)
@@ -113,7 +123,7 @@ rules_admit(char *role, bool is_plain)
 {
     reload_rules();
     if (takes_scram(matching_rule(role, true)) && !(is_plain && needs_tls(role))) {
-        return true;
+        return !is_plain || allows_clear_text(role);
     }
     /* A server that the agent has closed has no rule for any client. Gateways are about to leave
      * it, and their clients must not be told that a role is unknown. */
@@ -194,13 +204,45 @@ admission_authentication(Port *port, int status)
             (errcode(ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION),
              errmsg(
                  "pg_hba.conf requires TLS, but the client connected to the gateway without TLS"),
-             errhint("Add sslmode=require to the connection settings of the client.")));
+             errhint(
+                 "Turn on TLS in the client, for example with the variable PGSSLMODE=require.")));
     }
     if (fence_is_gateway_role(port->user_name)) {
         rules_context = PostmasterContext;
         rules_loaded_at = PgReloadTime;
         PostmasterContext = NULL; /* or PostgreSQL would free it after the login */
     }
+}
+
+static bool
+is_clear_text(Port *port)
+{
+#ifdef ENABLE_GSS
+    if (port->gss != NULL && be_gssapi_get_enc(port)) {
+        return false;
+    }
+#endif
+    return has_parameter(port, GATEWAY_PLAIN_SETTING) ||
+           (!port->ssl_in_use && port->raddr.addr.ss_family != AF_UNIX);
+}
+
+static void
+check_tls(Port *port, int status)
+{
+    if (before_tls_check != NULL) {
+        before_tls_check(port, status);
+    }
+    if (status == STATUS_OK && is_clear_text(port) && !allows_clear_text(port->user_name)) {
+        fence_clear_text_refuse(port->user_name);
+    }
+}
+
+void
+fence_init_tls_check(void)
+{
+    fence_init_clear_text();
+    before_tls_check = ClientAuthentication_hook;
+    ClientAuthentication_hook = check_tls;
 }
 
 void

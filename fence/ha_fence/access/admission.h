@@ -9,6 +9,10 @@
 
 void fence_init_admission(void);
 
+/* Call it after all other checks of a login. libpq repeats a refused login without TLS, and the
+ * second attempt must fail for the same reason as the first. */
+void fence_init_tls_check(void);
+
 /* Whether gateways log in as that role. The name may be NULL. */
 bool fence_is_gateway_role(const char *name);
 

@@ -10,7 +10,6 @@
 #include "executor/executor.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
-#include "tcop/tcopprot.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
@@ -18,7 +17,6 @@
 #include "utils/syscache.h"
 #include "utils/tuplestore.h"
 
-#include "base/password_text.h"
 #include "fence/ha_fence/activity/query_texts.h"
 
 #define EACH_DATABASE_MAX 10
@@ -42,12 +40,9 @@ struct statement {
     char *text; /* its beginning, or NULL */
 };
 
-static emit_log_hook_type prev_emit_log = NULL;
 static char *unused_value = NULL;
 static char *chosen_name = NULL;
 static bool wants_texts = true;
-
-/* ---- ha_fence.top_statements ---- */
 
 /* The executor describes the column list of a function in FROM in the same way. */
 static TupleDesc
@@ -141,7 +136,11 @@ read_statements(bool with_texts, size_t *n)
                               .rows = DatumGetInt64(values[ROWS]),
                               .total_ms = DatumGetFloat8(values[TOTAL_MS])};
 
-        if (chosen_name[0] == '\0' || s.role == chosen_role || s.database == chosen_database) {
+        char id[32];
+
+        snprintf(id, sizeof id, INT64_FORMAT, s.id);
+        if (chosen_name[0] == '\0' || s.role == chosen_role || s.database == chosen_database ||
+            strcmp(id, chosen_name) == 0) {
             s.text = row->tts_isnull[STATEMENT] ? NULL : copy_beginning(values[STATEMENT]);
             all[(*n)++] = s;
         }
@@ -231,49 +230,6 @@ show_top_statements(void)
     return out.data;
 }
 
-/* ---- the log ---- */
-
-static char *
-without_password(char *text)
-{
-    const char *secret = text == NULL ? NULL : password_text_find(text);
-
-    return secret == NULL ? text
-                          : psprintf("%.*s" PASSWORD_TEXT_HIDDEN, (int)(secret - text), text);
-}
-
-/* These are the lines of log_min_duration_statement and log_lock_waits. */
-static bool
-is_about_slowness(const ErrorData *error)
-{
-    return error->elevel == LOG && error->message_id != NULL &&
-           (strncmp(error->message_id, "duration: ", 10) == 0 ||
-            (error->funcname != NULL && strcmp(error->funcname, "ProcSleep") == 0));
-}
-
-static bool
-are_statistics_on(void)
-{
-    const char *value = GetConfigOption("hawser.query_statistics", true, false);
-    bool is_on = false;
-
-    return value != NULL && parse_bool(value, &is_on) && is_on;
-}
-
-static void
-statistics_emit_log(ErrorData *error)
-{
-    if (is_about_slowness(error) && are_statistics_on()) {
-        error->message = without_password(error->message);
-        error->context = without_password(error->context);
-        error->hide_stmt |=
-            debug_query_string != NULL && password_text_find(debug_query_string) != NULL;
-    }
-    if (prev_emit_log != NULL) {
-        prev_emit_log(error);
-    }
-}
-
 void
 fence_init_statistics(void)
 {
@@ -288,7 +244,7 @@ fence_init_statistics(void)
                                NULL,
                                show_top_statements);
     DefineCustomStringVariable("ha_fence.top_statements_of",
-                               "Limits ha_fence.top_statements to one database or role.",
+                               "Limits ha_fence.top_statements to one database, role or query ID.",
                                NULL,
                                &chosen_name,
                                "",
@@ -308,6 +264,4 @@ fence_init_statistics(void)
                              NULL,
                              NULL);
     fence_init_query_texts();
-    prev_emit_log = emit_log_hook;
-    emit_log_hook = statistics_emit_log;
 }

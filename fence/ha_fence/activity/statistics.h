@@ -1,6 +1,5 @@
 /*
- * statistics.h - reads pg_stat_statements without its extension, and keeps passwords out of the
- * log lines that hawser.query_statistics turns on.
+ * statistics.h - reads pg_stat_statements without its extension.
  *
  * CREATE EXTENSION would put objects into a user's database and its dumps. Instead, a superuser
  * runs SHOW ha_fence.top_statements, which also works on a standby. The value has lines, whose

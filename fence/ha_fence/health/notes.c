@@ -9,14 +9,13 @@
 #include "miscadmin.h"
 
 #include "fence/ha_fence/ha_fence.h"
-#include "fence/note_layout.h"
 
 static emit_log_hook_type prev_emit_log = NULL;
 
 /* The pipe is open only for a moment, so no session inherits it. A message's further lines are
  * libpq's advice. */
-static void
-send_note(enum note_kind kind, const char *text)
+void
+fence_send_note(enum note_kind kind, const char *text)
 {
     const int saved_errno = errno;
     const int text_len = (int)Min(strcspn(text, "\n"), NOTE_MAX - 3);
@@ -24,6 +23,9 @@ send_note(enum note_kind kind, const char *text)
     char note[NOTE_MAX];
     int fd;
 
+    if (fence_pulse_file[0] == '\0') {
+        return;
+    }
     snprintf(note, sizeof note, "%c%.*s\n", (char)kind, text_len, text);
     snprintf(path, sizeof path, "%s" NOTE_PIPE_SUFFIX, fence_pulse_file);
     fd = open(path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK);
@@ -58,19 +60,19 @@ note_report(ErrorData *report)
     enum note_kind hint;
 
     if (report->elevel >= FATAL && MyBackendType == B_WAL_RECEIVER) {
-        send_note(NOTE_RECEIVER, message);
+        fence_send_note(NOTE_RECEIVER, message);
     } else if (report->elevel >= FATAL && is_vital_process()) {
-        send_note(NOTE_FATAL, message);
+        fence_send_note(NOTE_FATAL, message);
     } else if (postmaster_says(report, "SSL configuration was not reloaded")) {
-        send_note(NOTE_TLS_KEPT, "");
+        fence_send_note(NOTE_TLS_KEPT, "");
     } else if (postmaster_says(report, "%s (PID %d) was terminated by signal %d: %s")) {
-        send_note(NOTE_KILLED, message);
+        fence_send_note(NOTE_KILLED, message);
     }
     if (fence_hint_of(report, &hint)) {
         char text[NOTE_MAX];
 
         snprintf(text, sizeof text, "%u %s", MyDatabaseId, message);
-        send_note(hint, text);
+        fence_send_note(hint, text);
     }
     if (prev_emit_log != NULL) {
         prev_emit_log(report);
@@ -83,6 +85,6 @@ fence_init_notes(void)
     if (fence_pulse_file[0] != '\0') {
         prev_emit_log = emit_log_hook;
         emit_log_hook = note_report;
-        send_note(NOTE_LOADED, "");
+        fence_send_note(NOTE_LOADED, "");
     }
 }

@@ -138,6 +138,12 @@ owned_process_utility(PlannedStmt *stmt,
 #endif
 }
 
+const char *
+fence_reader_command(void)
+{
+    return reader_command;
+}
+
 void
 fence_init_owned(void)
 {
