@@ -24,6 +24,7 @@
 struct trust_config {
     char address[TRUST_ADDRESS_MAX];
     char names[TRUST_NAMES_MAX];
+    char gateway_names[TRUST_NAMES_MAX];
     char ca_file[TRUST_PATH_MAX]; /* without `cert_file`: believed beside the derived CA */
     char cert_file[TRUST_PATH_MAX];
     char key_file[TRUST_PATH_MAX];

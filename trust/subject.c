@@ -4,6 +4,7 @@
 #include <openssl/x509v3.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #define SEPARATORS ", "
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
@@ -81,6 +82,48 @@ trust_names_check(const char *names, enum trust_kind kind, struct err *err)
             err, HA_EINVAL, "no name is given for the certificate. Use one or more DNS names");
     }
     return HA_OK;
+}
+
+/* Docker's names for the gateways have no dot, begin with "tasks.", or are in the network
+ * STACK-apps (tools/hadeploy/gateway/local.c). */
+static bool
+is_internal(const char *name)
+{
+    const char *domain = strrchr(name, '.');
+
+    return domain == NULL || strcmp(name, "tasks.pgpool") == 0 ||
+           strcmp(name, "tasks.pgbouncer") == 0 ||
+           (strlen(domain) > 5 && strcmp(domain + strlen(domain) - 5, "-apps") == 0);
+}
+
+static bool
+is_listed(const char *name, const char *list)
+{
+    char listed[TRUST_NAMES_MAX];
+
+    while (next_name(&list, listed)) {
+        if (strcasecmp(listed, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void
+trust_names_sift(const char *names,
+                 const char *listed,
+                 char allowed[TRUST_NAMES_MAX],
+                 char refused[TRUST_NAMES_MAX])
+{
+    char name[TRUST_NAMES_MAX];
+
+    allowed[0] = refused[0] = '\0';
+    while (next_name(&names, name)) {
+        char *to = is_internal(name) || is_listed(name, listed) ? allowed : refused;
+        const size_t len = strlen(to);
+
+        (void)snprintf(to + len, TRUST_NAMES_MAX - len, "%s%.253s", len > 0 ? "," : "", name);
+    }
 }
 
 static bool

@@ -32,6 +32,15 @@ struct trust_subject {
 /* HA_EINVAL, with the first of the names that this kind cannot have. */
 int trust_names_check(const char *names, enum trust_kind kind, struct err *err) HA_MUST_CHECK;
 
+/*
+ * Applications trust the CA for every host, so a gateway gets only names that no public host can
+ * have, and those in `listed`. Both results have room for all of `names`, which must be valid.
+ */
+void trust_names_sift(const char *names,
+                      const char *listed,
+                      char allowed[TRUST_NAMES_MAX],
+                      char refused[TRUST_NAMES_MAX]);
+
 /* Sets the subject and its alternative names. */
 int
 trust_subject_write(const struct trust_subject *subject, X509 *cert, struct err *err) HA_MUST_CHECK;

@@ -34,6 +34,7 @@ struct server_fit;
 
 /* What has become of the declared access, roles and databases on this member. */
 struct api_declared {
+    const struct clear_text_roles *clear_text; /* may be NULL */
     /* The version of the document that the problems are about; 0 while that is not known. */
     uint64_t access_version;
     uint64_t catalog_version;
@@ -84,8 +85,12 @@ struct api_firewall {
     bool is_undecided;   /* HAWSER_FIREWALL_UNDECIDED */
 };
 
+#define API_HIDDEN "(shown after a login)"
+
 /* What is rendered, at one moment. */
 struct api_view {
+    bool is_public;        /* see agent/api/status/api_public.h */
+    bool has_hidden_names; /* `core` is a copy without them */
     const struct core *core;
     struct mono now; /* may be later than the core's last event */
     uint64_t wall_ms;

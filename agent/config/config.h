@@ -70,6 +70,7 @@ struct config_backup {
     bool is_encryption_on; /* HA_BACKUP_ENCRYPTION is set to on */
     /* The variable that a remote repository lacks, unless HA_BACKUP_ENCRYPTION is off. */
     char missing_passphrase[40];
+    unsigned last_heir; /* the last repository that gets the first one's passphrase; 0 = none */
 };
 
 /*

@@ -317,7 +317,10 @@ check_encryption(struct config *out, struct err *err)
         const bool is_remote =
             (n == 1 && b->repository[0] != '/') || has_option(n, "TYPE", BACKUP_REMOTE_TYPES);
 
-        if (is_remote && !is_encrypted(n)) {
+        if (is_encrypted(1) && (has_option(n, "PATH", NULL) || has_option(n, "TYPE", NULL)) &&
+            !has_option(n, "CIPHER_PASS", NULL) && !has_option(n, "CIPHER_TYPE", NULL)) {
+            b->last_heir = n;
+        } else if (is_remote && !is_encrypted(n)) {
             (void)snprintf(b->missing_passphrase,
                            sizeof b->missing_passphrase,
                            "PGBACKREST_REPO%u_CIPHER_PASS",

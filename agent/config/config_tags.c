@@ -9,6 +9,7 @@
 #include "base/fit.h"
 #include "base/label.h"
 #include "base/text.h"
+#include "store/document/document_carried.h"
 #include "store/document/tag.h"
 #include "store/state/pins.h"
 #include "store/state/voters.h"
@@ -416,6 +417,7 @@ config_tags_judge(const struct document *before,
 
     for (size_t at = 0; document_next(candidate, &at, &entry);) {
         if (entry.section == DOCUMENT_TAG && !document_has(before, &entry) &&
+            strcmp(entry.name, CARRIED_ENTRY) != 0 &&
             check_entry(&entry, declaration, err) != HA_OK) {
             err_prefix(err, "cannot set the tags of %s", entry.scope);
             return HA_EINVAL;

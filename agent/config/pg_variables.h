@@ -28,6 +28,7 @@ struct pg_variables {
     uint8_t diverged;             /* HA_DIVERGED */
     uint64_t diverged_max;        /* HA_DIVERGED_MAX */
     bool has_only_failover_slots; /* HA_FAILOVER_SLOTS */
+    bool has_supplied_settings;   /* HA_RESTORE_SETTINGS */
 };
 
 #endif

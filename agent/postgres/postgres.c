@@ -6,6 +6,8 @@
 #include <unistd.h>
 
 #include "agent/postgres/access/pg_access.h"
+#include "agent/postgres/access/pg_carried.h"
+#include "agent/postgres/access/pg_clear_text.h"
 #include "agent/postgres/access/pg_hba.h"
 #include "agent/postgres/access/pg_passfile.h"
 #include "agent/postgres/access/pg_tls.h"
@@ -180,6 +182,8 @@ static const struct pg_part PARTS[] = {
     {.init = pg_pooler_init, .start = pg_pooler_start, .on_look = pg_pooler_on_look, .yields_to_clients = true, .stop = pg_pooler_stop, .close = pg_pooler_stop, .free = pg_pooler_free},
     {.open_files = pg_upgrade_open},
     {.open = pg_access_open, .close = pg_access_close, .free = pg_access_free},
+    {.init = pg_carried_init, .on_look = pg_carried_on_look, .free = pg_carried_free},
+    {.open = pg_clear_text_open, .on_look = pg_clear_text_on_look, .yields_to_clients = true, .stop = pg_clear_text_stop, .close = pg_clear_text_close},
     {.open = pg_catalog_open, .on_look = pg_catalog_on_look, .yields_to_clients = true, .stop = pg_catalog_stop},
     {.init = pg_collation_init, .on_look = pg_collation_on_look, .yields_to_clients = true, .stop = pg_collation_stop, .close = pg_collation_stop, .free = pg_collation_free},
     {.init = pg_statistics_init, .start = pg_statistics_start, .on_look = pg_statistics_on_look, .stop = pg_statistics_stop, .close = pg_statistics_stop},

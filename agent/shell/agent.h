@@ -131,6 +131,7 @@ struct agent_streams {
 };
 
 struct agent_watcher {
+    bool has_details; /* it has logged in */
     struct http_ticket ticket;
     struct mono since;
     char address[HTTP_ADDRESS_MAX];

@@ -28,6 +28,8 @@
 #include "agent/shell/room.h"
 #include "agent/shell/schedule.h"
 #include "agent/shell/settings/adoption.h"
+#include "agent/shell/settings/carried.h"
+#include "agent/shell/settings/declared.h"
 #include "agent/shell/settings/document_edit.h"
 #include "agent/shell/upgrade/migration.h"
 #include "base/memory.h"
@@ -577,4 +579,6 @@ agent_run_effects(struct agent *agent, const struct effect_list *effects)
     reports_follow(agent);
     watch_follow(agent);
     agent_adoption_follow(agent);
+    agent_carried_step(agent);
+    agent_access_step(agent);
 }

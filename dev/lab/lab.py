@@ -20,6 +20,7 @@ import time
 
 import polling
 import shipped
+import signing
 from waiting import (LabError, NoAnswer, ends, holds_for, kept, let_pass, stretch,  # noqa: F401
                      wait_for)
 
@@ -374,9 +375,18 @@ class Node:
         """(status, body) from the agent, asked by the client; (0, reason) when it is silent."""
         return polling.get(f"{self.lab.prefix}-sw", self.ip, 8008, path, seconds * stretch())
 
+    def details(self, path, seconds=2):
+        """The same with an observer's signature, so an open page also shows its details."""
+        def sign(greeting):
+            with contextlib.suppress(OSError, ValueError, KeyError):
+                line = signing.header(self, "observer", "GET", path, greeting=json.loads(greeting))
+                return line.partition(" ")[2]
+            return ""
+        return polling.get(f"{self.lab.prefix}-sw", self.ip, 8008, path, seconds * stretch(), sign)
+
     def status(self, check=True):
         """What the agent says of the cluster. NoAnswer when it is silent, or None (not `check`)."""
-        code, body = self.http("/hawser/status", seconds=10 if check else 2)
+        code, body = self.details("/hawser/status", seconds=10 if check else 2)
         if code != 200 and check:
             raise NoAnswer(f"the agent of {self.name} does not answer: {code} {body}")
         return json.loads(body) if code == 200 else None

@@ -6,7 +6,7 @@ import os
 import select
 import socket
 import subprocess
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 CLONE_NEWNET = 0x40000000
 LIBC = ctypes.CDLL(None, use_errno=True)
@@ -30,14 +30,23 @@ def socket_in(namespace: str) -> socket.socket:
         return socket.socket()
 
 
-def get(namespace: str, host: str, port: int, path: str, seconds: float) -> tuple[int, str]:
-    """(status, body), or (0, the reason) without an answer."""
+def get(namespace: str, host: str, port: int, path: str, seconds: float,
+        sign: Callable[[str], str] | None = None) -> tuple[int, str]:
+    """(status, body), or (0, the reason) without an answer. `sign` turns the agent's greeting into
+    the header Authorization, or into ""."""
+    headers = {"Accept": "*/*", "User-Agent": "lab"}
     try:
         with contextlib.closing(http.client.HTTPConnection(host, port)) as connection:
             connection.sock = socket_in(namespace)
             connection.sock.settimeout(seconds)
             connection.sock.connect((host, port))
-            connection.request("GET", path, headers={"Accept": "*/*", "User-Agent": "lab"})
+            if sign:
+                connection.request("GET", "/hawser/ca", headers={"Connection": "keep-alive"})
+                signature = sign(connection.getresponse().read().decode(errors="replace"))
+                if connection.sock is None or not signature:
+                    return get(namespace, host, port, path, seconds)
+                headers["Authorization"] = signature
+            connection.request("GET", path, headers=headers)
             answer = connection.getresponse()
             return answer.status, answer.read().decode(errors="replace")
     except (OSError, http.client.HTTPException) as error:

@@ -40,8 +40,9 @@ struct call_request {
     const char *body;   /* NULL: GET; else POST */
     const char *method; /* instead of POST, or NULL; a constant text, which is not copied */
     bool is_signed;
-    bool is_followed; /* by another one soon: the connection is kept for it */
-    long timeout_ms;  /* of the whole call; with on_line, of the silence between two lines */
+    bool may_stay_unsigned; /* with is_signed: if the agent knows none of the keys */
+    bool is_followed;       /* by another one soon: the connection is kept for it */
+    long timeout_ms;        /* of the whole call; with on_line, of the silence between two lines */
     /* For an answer that stays open: each line of JSON, borrowed. May be NULL. */
     void (*on_line)(void *data, const json_t *line);
     void *data;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/system/clock.h"
+#include "base/text.h"
 #include "tools/hapool/agents/page.h"
 #include "tools/hapool/env.h"
 #include "tools/hapool/out.h"
@@ -11,6 +12,7 @@
 
 #define RENEW_MS (TRUST_DAY_S * 1000)
 #define AGAIN_MS 1000
+#define NAMES_MS 60000
 
 static const char *
 env_or(const char *name, const char *fallback)
@@ -125,6 +127,33 @@ put_issued(struct tls_files *t, const char *dir, const struct call_result *resul
     return rc;
 }
 
+/* During a deployment, the agents may get a new name later than the gateway. So it asks again, but
+ * replaces its files only if it then gets other names. */
+static bool
+take_answer(struct tls_files *t, const char *dir, int64_t now, struct err *err)
+{
+    const struct call_result *result = call_result(t->call);
+    const char *refused = text_of(result->json, "refused_names");
+    const bool is_needed = now >= t->renew_at || strcmp(refused, t->refused) != 0;
+    const bool is_written = is_needed && put_issued(t, dir, result, err) == HA_OK;
+
+    if (is_written) {
+        (void)text_copy(t->refused, sizeof t->refused, refused);
+        t->renew_at = now + RENEW_MS;
+    }
+    if (is_written && refused[0] != 0) {
+        (void)err_set(
+            err,
+            HA_EREFUSED,
+            "clients cannot verify this gateway by these names, because the agents do not "
+            "have them in HA_GATEWAY_NAMES: %.200s",
+            refused);
+    }
+    t->ask_at = is_needed && !is_written ? now + AGAIN_MS : now;
+    t->names_at = now + NAMES_MS;
+    return is_written;
+}
+
 static void
 ask(struct tls_files *t, struct hapool_agents *agents)
 {
@@ -155,13 +184,13 @@ tls_files_keep(struct tls_files *t,
         is_written = put_all(t, config->run_dir, &t->own, &err) == HA_OK;
         t->is_own_written = is_written;
     } else if (t->call != NULL && call_result(t->call) != NULL) {
-        is_written = put_issued(t, config->run_dir, call_result(t->call), &err) == HA_OK;
-        t->renew_at = is_written ? now + RENEW_MS : now;
-        t->ask_at = is_written ? now : now + AGAIN_MS;
+        is_written = take_answer(t, config->run_dir, now, &err);
         call_end(t->call);
         t->call = NULL;
     } else if (t->call == NULL && t->own.cert == NULL && fact->reign != 0 && now >= t->ask_at &&
-               (now >= t->renew_at || fact->authorities != t->authorities)) {
+               (now >= t->renew_at || fact->authorities != t->authorities ||
+                (t->refused[0] != 0 && now >= t->names_at))) {
+        t->renew_at = fact->authorities != t->authorities ? now : t->renew_at;
         t->authorities = fact->authorities;
         ask(t, agents);
     }

@@ -13,6 +13,7 @@
 
 #include "tools/hapool/agents/agents.h"
 #include "trust/material.h"
+#include "trust/subject.h"
 
 struct tls_files {
     struct trust_material own; /* from the variables' files; empty where they are not set */
@@ -23,6 +24,8 @@ struct tls_files {
     uint64_t authorities; /* what the agents said of their CAs when the certificate was asked for */
     int64_t ask_at;
     int64_t renew_at;
+    char refused[TRUST_NAMES_MAX]; /* the names that the certificate lacks */
+    int64_t names_at;              /* when to ask for those again */
     struct err said;
     bool is_complete; /* all three files are there */
 };

@@ -287,6 +287,33 @@ log_refusal(const struct login *login, const char *fields, size_t n)
                   refusal_escape(message, escaped, sizeof escaped));
 }
 
+/* PgBouncer cannot know why the server withholds a verifier, and reports an unknown role. */
+bool
+watch_send_refusal(int fd, const void *buf, size_t n, int flags)
+{
+    static const char HINT[] =
+        "HThis client does not use TLS (SSL). Unless the role is exempt, the cluster refuses such "
+        "a "
+        "login even with the right password. Turn on TLS in the client, for example with the "
+        "variable PGSSLMODE=require.\0"; /* a second NUL ends the fields */
+    const struct login *login = find_login(fd);
+    const char *bytes = buf;
+    char message[1024 + sizeof HINT];
+
+    if (login == NULL || !login->is_complete || login->has_tls || n <= MESSAGE_HEAD || n > 1024 ||
+        bytes[0] != 'E' || 1 + number_at(bytes + 1) != n) {
+        return false;
+    }
+    const uint32_t size = htonl((uint32_t)(n - 2 + sizeof HINT));
+
+    memcpy(message, bytes, n - 1);
+    memcpy(message + n - 1, HINT, sizeof HINT);
+    memcpy(message + 1, &size, sizeof size);
+    watch_on_write(fd, false, buf, n);
+    (void)sendto(fd, message, n - 1 + sizeof HINT, flags, NULL, 0);
+    return true;
+}
+
 /* During a login both poolers write whole messages. */
 void
 watch_on_write(int fd, bool is_tls, const void *buf, size_t n)

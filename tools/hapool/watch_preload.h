@@ -28,4 +28,8 @@ ssize_t watch_read_opening(int fd, void *buf, size_t n);
 void watch_on_tls_read(int fd, const void *buf, size_t n);
 void watch_on_write(int fd, bool is_tls, const void *buf, size_t n);
 
+/* If the bytes are an error that ends a login without TLS, sends them with a hint about TLS, and
+ * returns true. */
+bool watch_send_refusal(int fd, const void *buf, size_t n, int flags);
+
 #endif

@@ -28,4 +28,7 @@ enum secret_purpose http_access_secret(enum http_role role);
 void
 http_access_add_keys(struct http_keys *keys, enum http_role role, const struct secrets *secrets);
 
+/* True for an open page that shows more to an observer (agent/api/status/api_public.h). */
+bool http_access_has_details(const char *path);
+
 #endif

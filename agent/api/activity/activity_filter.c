@@ -28,7 +28,7 @@ concerns(const json_t *row, const char *name)
         const json_t *part = i == 0 ? row : json_array_get(parts, i - 1);
 
         if (has_text(part, "database", name) || has_text(part, "role", name) ||
-            has_text(part, "name", name)) {
+            has_text(part, "name", name) || has_text(part, "query_id", name)) {
             return true;
         }
     }

@@ -6,6 +6,7 @@
 #include "agent/api/failover/api_conditions.h"
 #include "agent/api/findings/board.h"
 #include "base/system/timestamp.h"
+#include "store/document/document_carried.h"
 
 /* Of the last good backup; before the first one, of the wish for it. */
 static int64_t
@@ -131,7 +132,7 @@ job_json(const struct picture *p, const struct backup_job *job)
 }
 
 static json_t *
-result_json(const struct backup_result *result)
+result_json(const struct backup_result *result, bool is_public)
 {
     json_t *o = json_object();
 
@@ -141,7 +142,7 @@ result_json(const struct backup_result *result)
     put_time(o, "ended", result->ended_s);
     put_time(o, "last_good", result->good_s);
     put_text(o, "node", result->node);
-    put_text(o, "text", result->text);
+    put_text(o, "text", is_public ? API_HIDDEN : result->text);
     return o;
 }
 
@@ -162,6 +163,21 @@ backup_put_status(json_t *object, const struct picture *p)
     if (r.origin[0] != '\0') {
         put_text(object, "restored", r.origin);
     }
+    const enum carried_outcome outcome =
+        p->view->document != NULL ? carried_outcome_of(p->view->document) : CARRIED_UNDECIDED;
+
+    if (outcome != CARRIED_UNDECIDED ||
+        (p->view->restore_failure != NULL && r.origin[0] == '\0' && r.is_restore_ignored == 0)) {
+        (void)json_object_set_new(object,
+                                  "restored_settings",
+                                  json_pack("{s:s,s:s,s:b}",
+                                            "code",
+                                            carried_outcome_code(outcome),
+                                            "text",
+                                            carried_outcome_text(outcome),
+                                            "awaits_owner",
+                                            carried_awaits_owner(outcome)));
+    }
     if (backup_is_restoring(p)) {
         json_t *restore = json_object();
 
@@ -179,7 +195,8 @@ backup_put_status(json_t *object, const struct picture *p)
     put_time(o, "restorable_until", backup_range_end_s(&r));
     for (enum backup_topic topic = 0; topic < TOPIC_COUNT; topic++) {
         if (r.results[topic].job != 0) {
-            (void)json_object_set_new(o, backup_topic_name(topic), result_json(&r.results[topic]));
+            (void)json_object_set_new(
+                o, backup_topic_name(topic), result_json(&r.results[topic], p->view->is_public));
         }
     }
     (void)json_object_set_new(object, "backups", o);

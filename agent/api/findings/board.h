@@ -26,6 +26,7 @@ struct api_board {
     char last_words[HA_ERR_TEXT_MAX]; /* why this agent ends, if a fault ends it */
     char weakened[HA_ERR_TEXT_MAX];   /* what the last deployment has given up */
     struct mono weakened_at;
+    char bypassed_rule[HA_ERR_TEXT_MAX]; /* the first: agent/postgres/access/access_bypass.h */
 };
 
 #endif

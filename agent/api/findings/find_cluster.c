@@ -82,7 +82,8 @@ find_rejected_clients(const struct finder *f)
 {
     const struct picture_member *m = f->picture->leader;
 
-    if (m != NULL && m->status.pg.rejects_clients) {
+    if (m != NULL && m->status.pg.rejects_clients &&
+        finding_with_id(f->list, "rules_awaited/") == NULL) {
         finding_advise(
             finding_add(
                 f, m->address, "%s is the primary, but it rejects all client connections", m->name),

@@ -94,7 +94,8 @@ take_from_live(const struct picture *p, const struct picture_member *m, json_t *
     }
     causes_recall(ours, said, (int64_t)p->wall_ms);
     /* Only Raft's leader knows every reason why nobody is appointed. */
-    if (is_raft_leader && kind != NULL && kind->problem == PROBLEM_NO_PRIMARY) {
+    if (is_raft_leader && kind != NULL && kind->problem == PROBLEM_NO_PRIMARY &&
+        !p->view->has_hidden_names) {
         (void)json_object_del(ours, "command");
         (void)json_object_del(ours, "shown_command");
         (void)json_object_update(ours, said);

@@ -41,6 +41,7 @@ struct finding_kind {
     bool is_told_once;  /* its end is no news */
     bool is_reminder;   /* a note that hactl status prints, and not only doctor */
     bool is_quoting;    /* its text has words of users, in which an address stays an address */
+    bool is_private;    /* its text can name roles, databases, tables or slots (api_public.h) */
     bool is_found_last; /* it leaves out the members whose rule is in another finding */
     bool is_outlook;    /* the metric hawser_warnings counts it, and hawser_drift does not */
     const char *flag;   /* a key that is true in its line of "drift"; or NULL */

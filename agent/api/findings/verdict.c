@@ -8,6 +8,7 @@
 #include "agent/api/findings/board.h"
 #include "agent/api/findings/findings.h"
 #include "agent/api/findings/receivers.h"
+#include "agent/api/status/api_public.h"
 #include "base/command_name.h"
 #include "store/state/sync.h"
 
@@ -252,7 +253,17 @@ verdict_put_status(json_t *status, const struct picture *p)
 {
     const struct api_board *board = p->view->board;
     json_t *findings = findings_json(p);
+    bool hides = p->view->has_hidden_names;
 
+    if (p->view->is_public) {
+        api_public_findings(findings);
+    }
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        hides |= json_object_get(json_array_get(findings, i), "is_hidden") != NULL;
+    }
+    if (hides) {
+        put_bool(status, "has_hidden_details", true);
+    }
     (void)json_object_set_new(status, "verdict", verdict_json(p, findings));
     (void)json_object_set_new(status, "findings", findings);
     (void)json_object_set_new(status, "receivers", api_receivers_json(p));

@@ -5,6 +5,7 @@
 
 #include "agent/api/api_json.h"
 #include "agent/api/findings/findings.h"
+#include "agent/api/status/api_public.h"
 
 static bool
 is_alert(const json_t *finding)
@@ -45,6 +46,9 @@ warnings_put_status(json_t *status, const struct picture *p)
     json_t *drift = json_array();
     json_t *alerts = json_array();
 
+    if (p->view->is_public) {
+        api_public_findings(findings);
+    }
     for (size_t i = 0; i < json_array_size(findings); i++) {
         const json_t *finding = json_array_get(findings, i);
 

@@ -55,6 +55,7 @@ read_entry(const json_t *o, struct gateway_entry *g)
     }
     copy_printable(g->name, sizeof g->name, get_text(o, "gateway"));
     copy_printable(g->host, sizeof g->host, get_text(o, "host"));
+    copy_printable(g->address, sizeof g->address, get_text(o, "address"));
     copy_printable(g->why, sizeof g->why, get_text(o, "why"));
     copy_printable(g->refused_copies, sizeof g->refused_copies, get_text(o, "refused_copies"));
     g->sessions_full = n_full > 0 && n_full <= UINT16_MAX ? (unsigned)n_full : 0;

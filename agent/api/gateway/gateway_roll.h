@@ -31,6 +31,7 @@ enum gateway_way { GATEWAY_WAY_WORKS, GATEWAY_WAY_UNKNOWN, GATEWAY_WAY_FAILS, GA
 struct gateway_entry {
     char name[64]; /* of one run of hapool */
     char host[64];
+    char address[64]; /* from which it has called this agent; "" = not known */
     enum gateway_kind kind;
     struct mono first_at;
     struct mono heard_at;

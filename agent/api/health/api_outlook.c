@@ -64,7 +64,7 @@ counter_json(const struct outlook_counter *counter)
 }
 
 static void
-put_server(json_t *o, const struct outlook *outlook)
+put_server(json_t *o, const struct outlook *outlook, bool is_public)
 {
     const struct outlook_server *server = &outlook->server;
     const struct outlook_holder *oldest = &server->holders[server->oldest];
@@ -74,7 +74,7 @@ put_server(json_t *o, const struct outlook *outlook)
     put_u64(xmin, "age", oldest->age);
     if (oldest->age > 0) {
         put_text(xmin, "holder_kind", HOLDERS[server->oldest]);
-        put_text_or_null(xmin, "holder", oldest->name);
+        put_text_or_null(xmin, "holder", is_public ? API_HIDDEN : oldest->name);
     }
     put_trend(xmin, &outlook->xmin_age);
     put_trend(xids, &outlook->xid_age);
@@ -99,7 +99,7 @@ api_outlook_put(json_t *status, const struct picture *p)
     }
     (void)json_object_set_new(o, "disks", disks);
     if (is_current(&outlook->server)) {
-        put_server(o, outlook);
+        put_server(o, outlook, p->view->is_public);
     }
     (void)json_object_set_new(status, "outlook", o);
 }
@@ -150,7 +150,7 @@ put_disk_metrics(struct metrics_page *page, const struct outlook *outlook)
 }
 
 static void
-put_server_metrics(struct metrics_page *page, const struct outlook_server *server)
+put_server_metrics(struct metrics_page *page, const struct outlook_server *server, bool is_public)
 {
     metrics_gauge(page,
                   "hawser_xid_age",
@@ -175,13 +175,20 @@ put_server_metrics(struct metrics_page *page, const struct outlook_server *serve
                   "hawser_unarchived_bytes",
                   "WAL that has not been archived yet.",
                   server->unarchived.bytes);
-    metrics_head(page,
-                 "hawser_user_slot_bytes",
-                 "gauge",
-                 "WAL kept for your largest replication slots, by slot.");
+    metrics_head(
+        page,
+        "hawser_user_slot_bytes",
+        "gauge",
+        "WAL kept for your largest replication slots, by name after a login, else by rank.");
     for (size_t i = 0; i < server->n_slots; i++) {
-        sample(
-            page, "hawser_user_slot_bytes", "slot", server->slots[i].name, server->slots[i].bytes);
+        char rank[24];
+
+        (void)snprintf(rank, sizeof rank, "%zu", i + 1);
+        sample(page,
+               "hawser_user_slot_bytes",
+               "slot",
+               is_public ? rank : server->slots[i].name,
+               server->slots[i].bytes);
     }
 }
 
@@ -195,6 +202,6 @@ api_outlook_put_metrics(struct metrics_page *page, const struct picture *p)
     }
     put_disk_metrics(page, outlook);
     if (is_current(&outlook->server)) {
-        put_server_metrics(page, &outlook->server);
+        put_server_metrics(page, &outlook->server, p->view->is_public);
     }
 }

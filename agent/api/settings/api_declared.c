@@ -1,5 +1,6 @@
 #include "agent/api/settings/api_declared.h"
 
+#include "agent/api/api.h"
 #include "agent/api/api_json.h"
 #include "store/document/document.h"
 
@@ -10,7 +11,7 @@ api_declared_has_catalog_problem(const struct api_declared *declared)
 }
 
 void
-api_declared_put(json_t *agent, const struct api_declared *declared)
+api_declared_put(json_t *agent, const struct api_declared *declared, bool is_public)
 {
     if (declared->access_version != 0) {
         put_u64(agent, "access_version", declared->access_version);
@@ -29,8 +30,8 @@ api_declared_put(json_t *agent, const struct api_declared *declared)
             json_t *problem = json_object();
 
             put_text(problem, "section", document_section_name(e.section));
-            put_text(problem, "name", e.name);
-            put_text(problem, "why", e.value);
+            put_text(problem, "name", is_public ? API_HIDDEN : e.name);
+            put_text(problem, "why", is_public ? API_HIDDEN : e.value);
             (void)json_array_append_new(problems, problem);
         }
         (void)json_object_set_new(agent, "catalog_problems", problems);

@@ -9,7 +9,7 @@
 #include "agent/api/api.h"
 
 /* Adds to the status' object `agent` the keys that have something to say. */
-void api_declared_put(json_t *agent, const struct api_declared *declared);
+void api_declared_put(json_t *agent, const struct api_declared *declared, bool is_public);
 
 bool api_declared_has_catalog_problem(const struct api_declared *declared);
 

@@ -20,6 +20,7 @@ struct api_edit {
     struct document before;
     struct document candidate; /* has the version that it would get */
     bool is_dry_run;
+    bool has_stored_rules; /* it is a revert, or the request says "stored_rules" */
     char note[HA_WHY_MAX]; /* for the history */
 };
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/reason.h"
+#include "base/text.h"
 
 #define LINE_BYTES_MAX 4096
 #define OLD_TOKEN_MAX 255 /* what PostgreSQL 13 and 14 read of a name */
@@ -191,6 +192,52 @@ take_line(const char **at, struct line *line, unsigned *n_taken)
     }
     split(line);
     return NULL;
+}
+
+static void
+copy_field(const struct line *line, unsigned field, char *out, size_t size)
+{
+    struct token token = {.field = 0};
+
+    out[0] = '\0';
+    for (const char *at = line->text; next_token(&at, &token); token.field += !token.has_comma) {
+        const size_t len = strlen(out);
+
+        if (token.field == field) {
+            (void)text_copy(out + len, size - len, token.text);
+            (void)text_copy(out + strlen(out), size - strlen(out), token.has_comma ? "," : "");
+        }
+    }
+}
+
+bool
+access_lines_next_rule(const char **at, unsigned *n_lines, struct access_rule *out)
+{
+    struct line line;
+
+    for (unsigned n_taken; **at != '\0';) {
+        *out = (struct access_rule){.line = *n_lines + 1};
+        const bool is_read = take_line(at, &line, &n_taken) == NULL;
+
+        *n_lines += n_taken;
+        if (is_read) {
+            copy_field(&line, 0, out->type, sizeof out->type);
+        }
+        if (!text_begins(out->type, "host")) {
+            continue;
+        }
+        copy_field(&line, 1, out->databases, sizeof out->databases);
+        copy_field(&line, 2, out->roles, sizeof out->roles);
+        copy_field(&line, 3, out->address, sizeof out->address);
+        copy_field(&line, 4, out->mask, sizeof out->mask);
+        const bool has_mask = strpbrk(out->mask, ".:") != NULL;
+
+        copy_field(&line, 4 + has_mask, out->method, sizeof out->method);
+        out->mask[has_mask ? strlen(out->mask) : 0] = '\0';
+        out->is_direct_only = strstr(line.comment, ACCESS_DIRECT_COMMENT) != NULL;
+        return true;
+    }
+    return false;
 }
 
 void

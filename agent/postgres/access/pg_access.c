@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/postgres/access/access_bypass.h"
 #include "agent/postgres/access/access_judge.h"
 #include "agent/postgres/access/pg_hba.h"
 #include "agent/postgres/common/pg_close.h"
@@ -21,7 +22,6 @@
 
 #define RETRY_FIRST_MS 1000
 #define RETRY_MAX_MS 60000
-#define REJECT_ALL "host all,replication all all reject\nlocal all,replication all reject\n"
 
 /* In the order in which they are written. The first two are indexed by their kind. */
 static const struct source {
@@ -50,11 +50,13 @@ struct outcome {
 struct pg_access {
     struct pg_text declared[ACCESS_KIND_COUNT];
     struct pg_text candidate[ACCESS_KIND_COUNT];
+    struct pg_text rules;         /* see pg_access_rules() */
     pg_access_verdict_fn verdict; /* NULL = no candidate waits */
     void (*on_problem)(const char *text);
     bool is_due;
-    bool is_judging; /* the task is for the candidate */
-    bool is_closed;  /* to clients, because no declared line of pg_hba is in force yet */
+    bool is_judging;         /* the task is for the candidate */
+    bool is_closed;          /* to clients, because no declared line of pg_hba is in force yet */
+    bool has_declared_rules; /* none of them was refused */
     uv_timer_t retry;
     uint64_t retry_ms; /* the last pause; 0 = nothing has failed */
     char problem[2 * HA_ERR_TEXT_MAX];
@@ -274,14 +276,15 @@ must_close(const struct postgres *pg)
            (a->is_closed || !pg_postmaster_is_real(pg));
 }
 
-static void
-report_closed(struct postgres *pg)
+void
+pg_access_report_closed(struct postgres *pg)
 {
+    const bool is_closed = pg->access->is_closed || pg_hba_is_superuser_only(pg);
     struct pg_facts facts;
 
-    if (pg->facts.rejects_clients != pg->access->is_closed) {
+    if (pg->facts.rejects_clients != is_closed) {
         memcpy(&facts, &pg->facts, sizeof facts);
-        facts.rejects_clients = pg->access->is_closed;
+        facts.rejects_clients = is_closed;
         pg_report_take(pg, &facts);
         pg_report_tell(pg);
     }
@@ -296,9 +299,13 @@ put_in_force(struct postgres *pg)
     struct pg_text problem = {0};
 
     a->is_closed = must_close(pg);
-    report_closed(pg);
+    pg_access_report_closed(pg);
+    a->has_declared_rules = a->outcomes[ACCESS_HBA].err.code == HA_OK;
+    replace(&a->rules, text_of(&a->outcomes[ACCESS_HBA].accepted));
+    pg_text_add(&a->rules, "%s", text_of(&a->outcomes[HBA_FILE].accepted));
     if (a->is_closed) {
-        pg_text_add(&own[ACCESS_HBA], "# The declared lines are not accepted yet:\n" REJECT_ALL);
+        pg_text_add(&own[ACCESS_HBA],
+                    "# The declared lines are not accepted yet:\n" PG_HBA_REJECT_ALL);
     }
     for (size_t i = 0; i < HA_COUNT_OF(SOURCES); i++) {
         const struct outcome *o = &a->outcomes[i];
@@ -464,6 +471,38 @@ pg_access_judge(struct postgres *pg, const struct document *doc, pg_access_verdi
     go_on(pg);
 }
 
+int
+pg_access_judge_addresses(const struct document *before,
+                          const struct document *candidate,
+                          const char *gateways,
+                          struct err *err)
+{
+    struct pg_text had[ACCESS_KIND_COUNT] = {{0}};
+    struct pg_text has[ACCESS_KIND_COUNT] = {{0}};
+
+    copy_lines(before, had);
+    copy_lines(candidate, has);
+    const int rc = access_bypass_judge(had[ACCESS_HBA].data, has[ACCESS_HBA].data, gateways, err);
+
+    for (size_t i = 0; i < ACCESS_KIND_COUNT; i++) {
+        pg_text_free(&had[i]);
+        pg_text_free(&has[i]);
+    }
+    return rc == HA_OK ? rc : err_prefix(err, "pg_hba");
+}
+
+const char *
+pg_access_rules(const struct postgres *pg)
+{
+    return text_of(&pg->access->rules);
+}
+
+bool
+pg_access_has_declared_rules(const struct postgres *pg)
+{
+    return pg_access_is_settled(pg) && pg->access->has_declared_rules;
+}
+
 const char *
 pg_access_problem(const struct postgres *pg)
 {
@@ -498,6 +537,9 @@ pg_access_free(struct postgres *pg)
 {
     struct pg_access *a = pg->access;
 
+    if (a != NULL) {
+        pg_text_free(&a->rules);
+    }
     for (size_t i = 0; a != NULL && i < ACCESS_KIND_COUNT; i++) {
         pg_text_free(&a->declared[i]);
         pg_text_free(&a->candidate[i]);

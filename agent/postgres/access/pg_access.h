@@ -43,6 +43,21 @@ void pg_access_reload(struct postgres *pg);
  * callbacks, unless `pg` is closed before. */
 void pg_access_judge(struct postgres *pg, const struct document *doc, pg_access_verdict_fn verdict);
 
+/* access_bypass_judge() for the rules of two documents. */
+int pg_access_judge_addresses(const struct document *before,
+                              const struct document *candidate,
+                              const char *gateways,
+                              struct err *err) HA_MUST_CHECK;
+
+/* The operator's lines of pg_hba.conf that are in force, with their comments. */
+const char *pg_access_rules(const struct postgres *pg);
+
+/* True when the document's lines of pg_hba.conf are in force. */
+bool pg_access_has_declared_rules(const struct postgres *pg);
+
+/* Reports whether clients are rejected, after pg_hba_set_superuser_only(). */
+void pg_access_report_closed(struct postgres *pg);
+
 /* Judges the files for `haagent --check`, in a temporary directory. Blocks. */
 int pg_access_check(const struct postgres *pg, struct err *err) HA_MUST_CHECK;
 

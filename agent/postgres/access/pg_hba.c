@@ -25,7 +25,8 @@ struct pg_hba {
     char members[HA_MEMBERS_MAX * 2][HA_ADDRESS_MAX];
     struct pg_text token_rules; /* see pg_hba_set_member_keys() */
     bool is_closed;             /* no client is let in: only the agent itself and standbys */
-    struct pg_text installer;   /* see pg_hba_set_installer() */
+    bool is_superuser_only;
+    struct pg_text installer; /* see pg_hba_set_installer() */
     /* The operator's lines, which were judged: see access/pg_access.h. */
     struct pg_text own_hba;
     struct pg_text own_ident;
@@ -156,8 +157,15 @@ add_own(const struct postgres *pg, struct pg_text *text)
     pg_text_add(text, "# hactl app:\nhostssl sameuser +" LOADER_GROUP " all scram-sha-256\n");
     pg_text_add(text,
                 "# Gateways:\nhost all +" POOLER_GROUP " all scram-sha-256\n"
-                "local all +" POOLER_GROUP " scram-sha-256\n%s# The default:\n",
-                pg->hba->own_hba.data);
+                "local all +" POOLER_GROUP " scram-sha-256\n");
+    if (pg->hba->is_superuser_only) {
+        pg_text_add(text, "# The restored rules are not in effect yet:\nhostssl all ");
+        pg_text_add_name(text, pg->config.superuser);
+        pg_text_add(text, " all scram-sha-256\n" PG_HBA_REJECT_ALL);
+    } else {
+        pg_text_add(text, "%s", pg->hba->own_hba.data);
+    }
+    pg_text_add(text, "# The default:\n");
 }
 
 int
@@ -176,7 +184,7 @@ pg_hba_write(struct postgres *pg, struct err *err)
         pg_text_add(&hba, "local all %s peer map=hawser\n", pg->hba->installer.data);
     }
     add_replication(pg, pg->config.replication_user, &hba);
-    if (!pg->hba->is_closed && pg->hba->own_hba.len > 0) {
+    if (!pg->hba->is_closed && (pg->hba->own_hba.len > 0 || pg->hba->is_superuser_only)) {
         add_own(pg, &hba);
     }
     if (!pg->hba->is_closed) {
@@ -231,6 +239,21 @@ pg_hba_set_gate(struct postgres *pg, bool is_open)
         pg->hba->is_closed = !is_open;
         pg_hba_put_in_force(pg);
     }
+}
+
+void
+pg_hba_set_superuser_only(struct postgres *pg, bool is_on)
+{
+    if (pg->hba->is_superuser_only != is_on) {
+        pg->hba->is_superuser_only = is_on;
+        pg_hba_put_in_force(pg);
+    }
+}
+
+bool
+pg_hba_is_superuser_only(const struct postgres *pg)
+{
+    return pg->hba->is_superuser_only;
 }
 
 void

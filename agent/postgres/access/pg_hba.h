@@ -13,6 +13,8 @@
 #include "base/err.h"
 #include "store/state/state.h"
 
+#define PG_HBA_REJECT_ALL "host all,replication all all reject\nlocal all,replication all reject\n"
+
 struct postgres;
 
 int pg_hba_write(struct postgres *pg, struct err *err) HA_MUST_CHECK;
@@ -23,6 +25,10 @@ void pg_hba_put_in_force(struct postgres *pg);
 /* Both count at once in a running server: see postgres_set_members() and postgres_set_gate(). */
 void pg_hba_set_members(struct postgres *pg, const char *const addresses[], size_t n);
 void pg_hba_set_gate(struct postgres *pg, bool is_open);
+
+/* The same for a restore that waits for its rules: see pg_carried.h. */
+void pg_hba_set_superuser_only(struct postgres *pg, bool is_on);
+bool pg_hba_is_superuser_only(const struct postgres *pg);
 
 /* The same for the members that may replicate from any address, by their tokens, and for the
  * expelled addresses, from which no token is accepted. */

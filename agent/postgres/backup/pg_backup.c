@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "agent/postgres/access/pg_carried.h"
 #include "agent/postgres/backup/pg_source.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_file.h"
@@ -233,6 +234,7 @@ pg_backup_restore(struct pg_job *job, const char *data)
            c->restore_to);
     TRY(run(job, argv, data, &fetch));
     TRY(pg_job_on_loop(job, note_restore, &fetch));
+    TRY(pg_carried_mark_restored(job->pg, data, &job->err));
     /* The file goes with the data, so whichever member is the first primary can report it. */
     pg_text_add(&origin, "%s %s\n", fetch.state.cluster, fetch.said);
     return pg_file_write(job->pg, pg_job_format(job, "%s/" ORIGIN_FILE, data), &origin, &job->err);

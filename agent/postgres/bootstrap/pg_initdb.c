@@ -35,6 +35,7 @@
 #include "agent/postgres/sql/pg_query.h"
 #include "agent/postgres/sql/pg_text.h"
 #include "agent/postgres/sql/pg_way.h"
+#include "trust/secrets/without_tls.h"
 
 #define ARGS_MAX 64
 #define CONNECT_PAUSE_MS 20
@@ -240,6 +241,8 @@ create_role_and_database(struct pg_job *job, const struct initdb *in)
         pg_text_add_literal(&sql, in->replication_verifier);
         TRY(execute(job, &sql));
     }
+    pg_text_add(&sql, "CREATE ROLE " WITHOUT_TLS_GROUP);
+    TRY(execute(job, &sql));
     pg_text_add(&sql, "CREATE DATABASE ");
     pg_text_add_name(&sql, c->database);
     return execute(job, &sql);

@@ -164,6 +164,8 @@ struct postgres {
     struct pg_site *site;               /* pg_site.c */
     struct pg_pooler *pooler;           /* pg_pooler.c */
     struct pg_access *access;           /* pg_access.c */
+    struct pg_carried *carried;         /* pg_carried.c */
+    struct pg_clear_text *clear_text;   /* pg_clear_text.c */
     struct pg_catalog *catalog;         /* pg_catalog.c */
     struct pg_slots_control *slots;     /* pg_slots.c */
     struct pg_sync_control *sync;       /* pg_sync.c */

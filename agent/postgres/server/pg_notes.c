@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/postgres/access/pg_clear_text.h"
 #include "agent/postgres/access/pg_tls.h"
 #include "agent/postgres/common/pg_context.h"
 #include "agent/postgres/common/pg_log.h"
@@ -63,6 +64,10 @@ on_note(void *data, const char *line)
         if (notes->first_fatal[0] == '\0') {
             (void)snprintf(notes->first_fatal, sizeof notes->first_fatal, "%s", text);
         }
+        break;
+    case NOTE_CLEAR_TEXT:
+    case NOTE_CLEAR_TEXT_REFUSED:
+        pg_clear_text_take_note(pg, line);
         break;
     case NOTE_KILLED:
         (void)snprintf(notes->last_killed, sizeof notes->last_killed, "%s", text);

@@ -9,6 +9,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "agent/postgres/access/pg_carried.h"
 #include "agent/postgres/access/pg_hba.h"
 #include "agent/postgres/access/pg_tls.h"
 #include "agent/postgres/backup/pg_archive.h"
@@ -358,6 +359,7 @@ pg_server_start(struct postgres *pg, struct err *err)
         pg_report_data(pg, PG_DATA_STANDBY);
     }
     TRY(write_upstream(pg, err));
+    pg_carried_read(pg);
     TRY(pg_hba_write(pg, err));
     TRY(pg_owned_adapt(pg, pg->config.pgdata, err));
     TRY(pg_history_complete(pg, pg->facts.control_timeline, err));

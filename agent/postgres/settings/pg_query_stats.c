@@ -11,14 +11,14 @@
 static const struct {
     const char *name;
     const char *value;
+    const char *hider; /* see fence/ha_fence/activity/private_log.h; NULL = none */
 } DEFAULTS[] = {
-    {"log_lock_waits", "on"},
-    {"log_min_duration_statement", "1s"},
-    {"log_parameter_max_length", "0"},
+    {"log_lock_waits", "on", "ha_fence.hides_waiting_statements"},
+    {"log_min_duration_statement", "1s", "ha_fence.hides_slow_statements"},
     /* Utility statements, such as ALTER ROLE, would be stored with their passwords. */
-    {"pg_stat_statements.track_utility", "off"},
+    {"pg_stat_statements.track_utility", "off", NULL},
     /* Times count from the server's start, and no file of statements gets into a backup. */
-    {"pg_stat_statements.save", "off"},
+    {"pg_stat_statements.save", "off", NULL},
 };
 
 static bool
@@ -77,8 +77,13 @@ pg_query_stats_add_defaults(const struct postgres *pg,
                 "ha_fence.resets_statistics = %s\n",
                 is_in_files || is_library_declared(pg) ? "off" : "on");
     for (size_t i = 0; i < HA_COUNT_OF(DEFAULTS); i++) {
-        if ((given >> i & 1) == 0) {
-            pg_text_add(text, "%s = %s\n", DEFAULTS[i].name, DEFAULTS[i].value);
+        if ((given >> i & 1) != 0) {
+            continue;
+        }
+        pg_text_add(text, "%s = %s\n", DEFAULTS[i].name, DEFAULTS[i].value);
+        if (DEFAULTS[i].hider != NULL &&
+            pg_user_conf_get(pg->user_conf, DEFAULTS[i].name) == NULL) {
+            pg_text_add(text, "%s = on\n", DEFAULTS[i].hider);
         }
     }
 }

@@ -39,4 +39,7 @@ struct api_copy agent_backup_copy(const struct agent *agent);
 
 struct api_archive_stall agent_backup_stall(const struct agent *agent);
 
+/* The variable for lack of which backups are stored unencrypted; "" = none. */
+const char *agent_backup_missing_passphrase(const struct agent *agent);
+
 #endif

@@ -6,6 +6,7 @@
 #include "agent/api/api_answer.h"
 #include "agent/api/api_json.h"
 #include "agent/api/gateway/api_hold.h"
+#include "agent/api/status/api_public.h"
 #include "agent/api/status/api_status.h"
 #include "agent/shell/journal.h"
 #include "base/system/clock.h"
@@ -32,13 +33,16 @@ digest_of(const struct core *core)
     return api_hold_digest(core) ^ rules;
 }
 
-/* One rendering for the watchers from `first` on. */
+/* One rendering for those watchers from `first` on that have logged in, or for the others. */
 static void
-send_line(struct agent *agent, size_t first)
+send_rendering(struct agent *agent, size_t first, bool has_details)
 {
-    const struct api_view view = agent->streams.view(agent);
+    struct api_view view = agent->streams.view(agent);
     struct picture picture;
 
+    if (!has_details) {
+        api_public_view(&view);
+    }
     picture_make(&picture, &view);
     json_t *status = api_status_json(&picture);
 
@@ -54,9 +58,26 @@ send_line(struct agent *agent, size_t first)
 
     line[len] = '\n';
     for (size_t i = first; i < agent->watchers.n; i++) {
-        (void)http_stream_write(agent->http, agent->watchers.at[i].ticket, line, len + 1);
+        if (agent->watchers.at[i].has_details == has_details) {
+            (void)http_stream_write(agent->http, agent->watchers.at[i].ticket, line, len + 1);
+        }
     }
     free(line);
+}
+
+static void
+send_line(struct agent *agent, size_t first)
+{
+    bool is_wanted[2] = {false, false};
+
+    for (size_t i = first; i < agent->watchers.n; i++) {
+        is_wanted[agent->watchers.at[i].has_details] = true;
+    }
+    for (int has_details = 0; has_details <= 1; has_details++) {
+        if (is_wanted[has_details]) {
+            send_rendering(agent, first, has_details != 0);
+        }
+    }
 }
 
 void
@@ -114,7 +135,9 @@ watch_on_request(struct agent *agent,
                  struct http_exchange *exchange)
 {
     struct agent_watchers *all = &agent->watchers;
-    struct agent_watcher watcher = {.since = clock_mono()};
+    struct agent_watcher watcher = {.since = clock_mono(),
+                                    .has_details =
+                                        http_role_includes(agent->asked.role, HTTP_ROLE_OBSERVER)};
     struct api_answer refusal = {0};
 
     memcpy(watcher.address, request->remote, sizeof watcher.address);

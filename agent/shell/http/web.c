@@ -11,6 +11,7 @@
 #include "agent/api/api_answer.h"
 #include "agent/api/membership/api_certificate.h"
 #include "agent/api/patroni/patroni_config.h"
+#include "agent/api/status/api_public.h"
 #include "agent/api/upgrade/api_upgrade.h"
 #include "agent/core/backup/backup_record.h"
 #include "agent/log/log.h"
@@ -158,7 +159,7 @@ view_now(const struct agent *agent)
                              .restore_phase = agent_backup_restore_phase(agent),
                              .backup_copy = agent_backup_copy(agent),
                              .backups_open_at = backup_open_time(agent),
-                             .missing_passphrase = agent->config.backup.missing_passphrase,
+                             .missing_passphrase = agent_backup_missing_passphrase(agent),
                              .stall = agent_backup_stall(agent),
                              .declared = agent_declared_view(agent),
                              .document = agent_document(agent),
@@ -242,6 +243,12 @@ change_config(struct agent *agent,
 }
 
 /* ---- the handlers of trust/requests/routes.def that have no other home ---- */
+
+static bool
+has_logged_in(const struct agent *agent)
+{
+    return http_role_includes(agent->asked.role, HTTP_ROLE_OBSERVER);
+}
 
 static void
 serve_request(struct agent *agent,
@@ -360,6 +367,13 @@ serve_events(struct agent *agent,
     struct api_answer answer = {0};
 
     journal_page(agent, request->query, &answer);
+    if (answer.http.status == 200 && !has_logged_in(agent)) {
+        json_t *page = json_loads(answer.memory, 0, NULL);
+
+        api_public_events(page);
+        api_answer_free(&answer);
+        api_answer_json(&answer, 200, page != NULL ? page : json_object());
+    }
     api_answer_send(exchange, &answer);
 }
 
@@ -392,8 +406,15 @@ serve_certificate(struct agent *agent,
 static void
 serve_page(struct agent *agent, const struct http_request *request, struct http_exchange *exchange)
 {
-    const struct api_view view = view_now(agent);
+    struct api_view view = view_now(agent);
+    struct api_answer answer = {0};
 
+    if (has_logged_in(agent)) {
+        api_handle(&view, request, &answer);
+        api_answer_send(exchange, &answer);
+        return;
+    }
+    api_public_view(&view);
     http_answer(exchange, api_cache_get(&agent->pages, &view, request));
 }
 
@@ -404,7 +425,7 @@ serve_config(struct agent *agent,
 {
     struct api_answer answer = {0};
 
-    if (!http_role_includes(agent->asked.role, HTTP_ROLE_OBSERVER)) {
+    if (!has_logged_in(agent)) {
         serve_page(agent, request, exchange);
         return;
     }

@@ -3,13 +3,22 @@
 #include <string.h>
 
 #include "agent/api/api_answer.h"
+#include "agent/api/findings/board.h"
 #include "agent/core/io/rules.h"
 #include "agent/log/log.h"
+#include "agent/postgres/access/access_bypass.h"
 #include "agent/postgres/access/pg_access.h"
+#include "agent/postgres/access/pg_clear_text.h"
 #include "agent/postgres/catalog/catalog_entry.h"
 #include "agent/postgres/catalog/pg_catalog.h"
+#include "agent/postgres/sql/pg_text.h"
+#include "agent/shell/settings/document_edit.h"
+#include "base/level.h"
 #include "base/reason.h"
+#include "store/document/document_carried.h"
 #include "store/document/document_history.h"
+
+#define DOCKER_BRIDGE_ADDRESS "172.18.0.2" /* in the usual network of docker_gwbridge */
 
 /* Roles and databases are the same on all servers. Lines that came with a promotion would be judged
  * after the first clients are in. */
@@ -26,12 +35,65 @@ check_scope(const struct document_entry *entry, struct err *err)
 
 /* --- access --- */
 
+/* Of the change that PostgreSQL is judging. A line that it cannot read is the first thing to fix. */
+static struct err bypass;
+
+/* To be freed. A gateway may run on any member, and one in a container on this machine connects
+ * from Docker's bridge. */
+static struct pg_text
+gateway_addresses(const struct agent *agent, const struct api_board *board)
+{
+    struct pg_text all = {0};
+
+    pg_text_add(&all, DOCKER_BRIDGE_ADDRESS " %s", agent->config.core.address);
+    for (size_t i = 0; i < agent->n_members; i++) {
+        pg_text_add(&all, " %s", agent->members[i]);
+    }
+    for (size_t i = 0; i < board->gateways.n; i++) {
+        pg_text_add(&all, " %s", board->gateways.at[i].address);
+    }
+    return all;
+}
+
+void
+agent_access_find_bypassed(const struct agent *agent, struct api_board *board)
+{
+    struct pg_text gateways = gateway_addresses(agent, board);
+
+    access_bypass_find(agent->postgres != NULL ? pg_access_rules(agent->postgres) : "",
+                       gateways.data,
+                       board->bypassed_rule,
+                       sizeof board->bypassed_rule);
+    pg_text_free(&gateways);
+}
+
+/* The saved rules that a restore waits for were in use before, so they only get a warning. */
+static int
+check_addresses(const struct agent *agent,
+                const struct document *before,
+                const struct document *candidate,
+                struct err *err)
+{
+    const enum carried_outcome outcome = carried_outcome_of(before);
+
+    if (document_edit_has_stored_rules(agent) || carried_awaits_owner(outcome) ||
+        (outcome == CARRIED_UNDECIDED && agent->config.backup.restore_from[0] != '\0')) {
+        return HA_OK;
+    }
+    struct pg_text gateways = gateway_addresses(agent, agent->streams.view(agent).board);
+    const int rc = pg_access_judge_addresses(before, candidate, gateways.data, err);
+
+    pg_text_free(&gateways);
+    return rc;
+}
+
 static void
 on_access_verdict(void *data, const struct err *verdict)
 {
     struct agent *agent = data;
 
-    agent->access_verdict(agent, verdict);
+    agent->access_verdict(agent,
+                          verdict->code == HA_OK && bypass.code != HA_OK ? &bypass : verdict);
 }
 
 void
@@ -43,7 +105,6 @@ agent_access_judge(struct agent *agent,
     struct document_entry e;
     struct err err = {0};
 
-    (void)before;
     for (size_t at = 0; document_next(candidate, &at, &e);) {
         if (document_section_is_ordered(e.section) && check_scope(&e, &err) != HA_OK) {
             (void)err_prefix(&err, "%s", document_section_name(e.section));
@@ -51,6 +112,7 @@ agent_access_judge(struct agent *agent,
             return;
         }
     }
+    bypass.code = check_addresses(agent, before, candidate, &bypass);
     agent->access_verdict = verdict;
     pg_access_judge(agent->postgres, candidate, on_access_verdict);
 }
@@ -67,6 +129,14 @@ agent_access_follow(struct agent *agent, const struct document *doc, struct docu
     (void)place;
     if (agent->postgres != NULL) {
         pg_access_follow(agent->postgres, doc, on_access_problem);
+    }
+}
+
+void
+agent_access_step(struct agent *agent)
+{
+    if (agent->postgres != NULL && agent->core.state.level >= LEVEL_DEFAULTS) {
+        pg_clear_text_enforce(agent->postgres);
     }
 }
 
@@ -147,7 +217,8 @@ agent_declared_view(const struct agent *agent)
     if (pg == NULL) {
         return (struct api_declared){0};
     }
-    return (struct api_declared){.access_version = pg_access_is_settled(pg) ? version : 0,
+    return (struct api_declared){.clear_text = pg_clear_text_roles(pg),
+                                 .access_version = pg_access_is_settled(pg) ? version : 0,
                                  .catalog_version = pg_catalog_is_settled(pg) ? version : 0,
                                  .access_problem = pg_access_problem(pg),
                                  .catalog_problems = pg_catalog_problems(pg)};

@@ -21,6 +21,12 @@ void agent_catalog_judge(struct agent *agent,
 void
 agent_catalog_follow(struct agent *agent, const struct document *doc, struct document_place place);
 
+/* Call it after each step of the core. */
+void agent_access_step(struct agent *agent);
+
+/* Sets board->bypassed_rule. */
+void agent_access_find_bypassed(const struct agent *agent, struct api_board *board);
+
 /* Reads HA_HBA_FILE, HA_IDENT_FILE and the roles' password files again. */
 void agent_declared_reload(struct agent *agent);
 

@@ -3,6 +3,7 @@
 #include "agent/config/config_level.h"
 #include "agent/shell/backup/backup.h"
 #include "agent/shell/schedule.h"
+#include "agent/shell/settings/carried.h"
 #include "agent/shell/settings/declared.h"
 #include "agent/shell/settings/settings.h"
 #include "agent/shell/settings/tuning.h"
@@ -29,6 +30,9 @@ const struct document_consumer DOCUMENT_CONSUMERS[] = {
     {DOCUMENT_BIT(DOCUMENT_HBA) | DOCUMENT_BIT(DOCUMENT_IDENT),
      agent_access_judge,
      agent_access_follow},
+
+    /* the copy that backups carry */
+    {DOCUMENT_BIT(DOCUMENT_SECTION_COUNT) - 1, NULL, agent_carried_follow},
 
     /* role, database */
     {DOCUMENT_BIT(DOCUMENT_ROLE) | DOCUMENT_BIT(DOCUMENT_DATABASE),

@@ -97,7 +97,7 @@ is_concerned(const struct document_consumer *consumer, const struct agent_edit *
 
     for (unsigned section = 0; section < DOCUMENT_SECTION_COUNT; section++) {
         if (consumer->judge != NULL && (consumer->sections & DOCUMENT_BIT(section)) != 0 &&
-            (edit->done == NULL || section == DOCUMENT_POSTGRES) &&
+            (edit->done == NULL || section != DOCUMENT_TAG) &&
             document_section_differs(&change->before, &change->candidate, (uint8_t)section)) {
             return true;
         }
@@ -169,6 +169,7 @@ document_edit_as_agent(struct agent *agent,
     document_copy(&edit->change.candidate, candidate);
     edit->change.candidate.version++;
     edit->change.is_dry_run = false;
+    edit->change.has_stored_rules = true;
     memset(edit->change.note, 0, sizeof edit->change.note);
     (void)snprintf(edit->change.note, sizeof edit->change.note, "%s", note);
     record->who = "agent";
@@ -179,6 +180,12 @@ document_edit_as_agent(struct agent *agent,
     agent->edit = edit;
     err.code = document_check_size(candidate->bytes, candidate->len, agent->core.state.level, &err);
     on_verdict(agent, &err);
+}
+
+bool
+document_edit_has_stored_rules(const struct agent *agent)
+{
+    return agent->edit->change.has_stored_rules;
 }
 
 /* False: `answer` says why this agent does not work on the request. */

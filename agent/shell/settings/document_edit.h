@@ -23,13 +23,16 @@ void document_on_config(struct agent *agent,
 
 /*
  * A change that the agent makes itself, while agent->edit is NULL. `candidate` is a changed copy of
- * the current document, and is copied. Only its section `postgres` is judged. `done` may run before
+ * the current document, and is copied. Its section `tag` is not judged. `done` may run before
  * the call returns.
  */
 void document_edit_as_agent(struct agent *agent,
                             const struct document *candidate,
                             const char *note,
                             document_verdict done);
+
+/* For a judge: the change brings back rules that were in use before, here or in another cluster. */
+bool document_edit_has_stored_rules(const struct agent *agent);
 
 /* What became of the proposal: EFFECT_REPLY with AGENT_TOKEN_DOCUMENT. */
 void document_on_reply(struct agent *agent, const struct err *outcome);

@@ -9,6 +9,7 @@ export const feed = {
     at: Date.now(), // when it was current, by this browser's clock
     fault: null, // why the last request failed; null after a success
     isPolling: false,
+    sign: null, // after a sign-in: resolves to the headers that get a page with its details
 };
 
 // The absolute value makes a clock that was set back a reason for doubt, too.
@@ -50,6 +51,11 @@ async function* linesOf(answer) {
     }
 }
 
+// Without them, the page still gets the status.
+function headersFor(path) {
+    return feed.sign?.(path).catch(() => ({}));
+}
+
 // Reads one stream to its end. Returns false if it brought nothing: the agent has no place for
 // another watcher, or a proxy holds the lines back.
 async function stream(onChange) {
@@ -57,8 +63,13 @@ async function stream(onChange) {
     let timer = setTimeout(() => abort.abort(), STALE_MS / 2);
     let startedAt = Infinity; // of the agent, by this browser's clock and the fastest line
     try {
-        const answer = await fetch("hawser/watch", { signal: abort.signal });
+        const { sign } = feed;
+        const headers = await headersFor("watch");
+        const answer = await fetch("hawser/watch", { headers, signal: abort.signal });
         for await (const line of answer.ok ? linesOf(answer) : []) {
+            if (feed.sign !== sign) {
+                break; // a sign-in or a sign-out needs another stream
+            }
             const status = JSON.parse(line);
             // A line that was held up on its way is as old as the agent's uptime says.
             startedAt = Math.min(startedAt, Date.now() - status.agent.uptime_ms);
@@ -79,7 +90,9 @@ async function stream(onChange) {
 async function poll(onChange) {
     const askedAt = Date.now();
     try {
-        const answer = await fetch("hawser/status", { signal: AbortSignal.timeout(STALE_MS) });
+        const headers = await headersFor("status");
+        const answer = await fetch("hawser/status",
+            { headers, signal: AbortSignal.timeout(STALE_MS) });
         if (!answer.ok) {
             throw await refusalOf(answer);
         }

@@ -37,7 +37,8 @@ function fetched(load) {
     };
 }
 
-const events = fetched(async () => (await (await fetch("hawser/events")).json()).records);
+const events = fetched(async () => (session.role() ? await session.request("events")
+    : await (await fetch("hawser/events")).json()).records);
 const entries = fetched(async () => (await session.request("document")).entries);
 const revisions = fetched(async () => (await session.request("document/history")).history);
 
@@ -96,7 +97,8 @@ function showFacts(status) {
             status.is_paused ? "Resume failover" : "Pause failover"));
     show("topology", topology(status, actions.maySwitch()));
     const newest = status.newest_event ?? Math.floor(Date.now() / EVENTS_POLL_MS);
-    show("timeline", timeline(events(newest) ?? [], revisions(version) ?? [], showsAllEvents));
+    show("timeline", timeline(events(`${newest} ${session.role()}`) ?? [],
+        revisions(version) ?? [], showsAllEvents));
     show("panels", panels(status, entries(version)));
     show("activity", activity(status));
     show("footer", `Reported by ${status.agent.node} (${status.agent.address}) \u00b7 ` +

@@ -67,10 +67,12 @@ async function greet(signers) {
 // Rejects with a sentence for the user.
 export async function signIn(secret) {
     [, signer] = await greet(await Promise.all(ROLES.map((name) => signerOf(name, secret))));
+    feed.sign = (path) => signedHeaders("GET", path, "");
 }
 
 export function signOut() {
     signer = null;
+    feed.sign = null;
 }
 
 async function signedHeaders(method, path, body) {

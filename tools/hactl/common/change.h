@@ -16,10 +16,11 @@ struct change {
     long http_status;   /* and with which status; 0 = it did not answer */
     enum reason reason; /* why it refused, */
     char loss[512];     /* and for REASON_NEEDS_FORCE what the force would lose */
-    bool may_take_effect; /* an agent may have the last request, and has not told its outcome */
-    bool is_planned;      /* the primary has served since the command was typed: no consent */
-    bool has_ended;       /* after EXIT_NO, nothing goes on by itself */
-    size_t first;         /* the agent that is asked first */
+    bool may_take_effect;  /* an agent may have the last request, and has not told its outcome */
+    bool is_planned;       /* the primary has served since the command was typed: no consent */
+    bool has_ended;        /* after EXIT_NO, nothing goes on by itself */
+    bool has_stored_rules; /* its access rules come from another cluster */
+    size_t first;          /* the agent that is asked first */
 };
 
 /* EXIT_USAGE where there is no secret to sign with. */

@@ -87,6 +87,8 @@ struct app_options {
     bool drops_data;
     bool renews_password;
     bool allows_errors;
+    bool forgoes_tls;
+    bool demands_tls;
 };
 
 /* NAME=VALUE of edit-config. */

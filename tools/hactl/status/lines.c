@@ -158,6 +158,10 @@ render_backups(const json_t *picture, FILE *to)
     if (picture_text(picture, "restored")[0] != 0) {
         (void)fprintf(to, "Restored: %s\n", picture_text(picture, "restored"));
     }
+    if (picture_text(picture, "restored_settings.text")[0] != 0 &&
+        !picture_bool(picture, "restored_settings.awaits_owner")) {
+        (void)fprintf(to, "Settings: %s\n", picture_text(picture, "restored_settings.text"));
+    }
     if (b == NULL) {
         return;
     }

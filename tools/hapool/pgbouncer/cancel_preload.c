@@ -229,6 +229,9 @@ is_before_login(int fd)
 EXPORTED ssize_t
 send(int fd, const void *buf, size_t n, int flags)
 {
+    if (watch_send_refusal(fd, buf, n, flags)) {
+        return (ssize_t)n;
+    }
     watch_on_write(fd, false, buf, n);
     if (n == REQUEST_BYTES && memcmp(buf, HEAD, sizeof HEAD) == 0 && is_before_login(fd) &&
         send_to_all(fd, buf)) {
