@@ -16,6 +16,7 @@
 #include "base/path.h"
 #include "base/system/timestamp.h"
 #include "base/try.h"
+#include "tools/habackup/backup/inherit.h"
 #include "tools/habackup/backup/key.h"
 #include "tools/habackup/backup/option.h"
 #include "tools/habackup/backup/plain.h"
@@ -85,6 +86,8 @@ driver_open(const struct task *task, struct err *err)
     }
     option_set("LOG_LEVEL_CONSOLE", "off");
     option_set("LOG_LEVEL_STDERR", "warn");
+    option_set("STANZA", "%s", "");
+    inherit_passphrase(task);
     option_set("STANZA", "%s", task->cluster);
     option_set("PG1_PATH", "%s", task->pgdata);
     option_set("PG1_SOCKET_PATH", "%s", task->run_dir);

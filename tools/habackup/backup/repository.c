@@ -234,6 +234,19 @@ repository_each(const struct task *task, repository_job job, struct err *said)
 }
 
 void
+repository_visit_further(const struct task *task, void (*visit)(const struct task *task))
+{
+    for (unsigned n = 2; n <= BACKUP_REPOSITORIES_MAX; n++) {
+        if (exists(n)) {
+            choose(n);
+            visit(task);
+        }
+    }
+    chosen = 1;
+    option_set("REPO", "%s", "");
+}
+
+void
 repository_set_option(const char *option, const char *value)
 {
     char name[NAME_MAX_BYTES];

@@ -36,6 +36,9 @@ bool repository_is_encrypted(void);
 /* From now on pgBackRest knows only the first one. */
 void repository_forget_further(void);
 
+/* Chooses each but the first in turn. Afterwards none is chosen, as after repository_open(). */
+void repository_visit_further(const struct task *task, void (*visit)(const struct task *task));
+
 /* Runs the job in each, even after a failure. Returns the first result that is not HA_OK. */
 int repository_each(const struct task *task, repository_job job, struct err *said) HA_MUST_CHECK;
 

@@ -43,14 +43,10 @@ deactivate_in(const struct recovery *r, const char *hex_name, unsigned *n_jobs, 
 int
 jobs_deactivate_in_copy(const struct recovery *r, unsigned *n_jobs, struct err *err)
 {
-    const char *original = r->catalog->stack;
     char *names = NULL;
     int rc = HA_OK;
 
     *n_jobs = 0;
-    if (original[0] == '\0' || strcmp(original, r->task->stack) == 0) {
-        return HA_OK;
-    }
     TRY(recovery_ask(r, "template1", DATABASES_SQL, &names, err));
     for (char *rest = names; rc == HA_OK && rest != NULL;) {
         rc = deactivate_in(r, strsep(&rest, " "), n_jobs, err);

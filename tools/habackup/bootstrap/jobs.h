@@ -9,8 +9,7 @@
 
 #include "tools/habackup/bootstrap/recovery.h"
 
-/* If the backup is of another stack than the task's, deactivates the jobs of pg_cron in the
- * promoted server. `n_jobs` gets their number. */
+/* Deactivates the jobs of pg_cron in the promoted server. `n_jobs` gets their number. */
 int
 jobs_deactivate_in_copy(const struct recovery *r, unsigned *n_jobs, struct err *err) HA_MUST_CHECK;
 

@@ -12,6 +12,7 @@
 #include "tools/habackup/backup/driver.h"
 #include "tools/habackup/backup/progress.h"
 #include "tools/habackup/backup/repository.h"
+#include "tools/habackup/bootstrap/apart.h"
 #include "tools/habackup/bootstrap/jobs.h"
 #include "tools/habackup/bootstrap/partial.h"
 #include "tools/habackup/bootstrap/reading.h"
@@ -271,7 +272,11 @@ restore_primary(const struct task *task, struct err *said)
     const unsigned n_subscriptions = rc == HA_OK ? (unsigned)strtoul(n_disabled, NULL, 10) : 0;
 
     free(n_disabled);
-    rc = rc == HA_OK ? jobs_deactivate_in_copy(&r, &n_jobs, said) : rc;
+    if (apart_is_needed(&r)) {
+        rc = rc == HA_OK ? jobs_deactivate_in_copy(&r, &n_jobs, said) : rc;
+        rc = rc == HA_OK ? apart_forget_readers(&r, said) : rc;
+        rc = rc == HA_OK ? apart_disable_commands(&r, said) : rc;
+    }
     rc = restore_finish(&p, &r, rc, said);
     if (rc == HA_OK) {
         struct descent descent;

@@ -176,8 +176,8 @@ find_stanza(struct catalog *c, const json_t *all, const char *cluster, struct er
 
 /* A system identifier may be beyond jansson's integers, so it becomes the text "system". The part
  * that an interrupted trial has left is no cluster's. */
-static json_t *
-parse_info(const char *info)
+json_t *
+catalog_parse_info(const char *info)
 {
     static const char KEY[] = "\"system-id\":";
     static const char AS_TEXT[] = "\"system\": \"";
@@ -228,7 +228,7 @@ join_systems(json_t *systems, const json_t *stanza, bool is_own)
 size_t
 catalog_relatives(const char *info, const char *cluster, struct catalog_name **out)
 {
-    json_t *all = parse_info(info);
+    json_t *all = catalog_parse_info(info);
     json_t *systems = json_object();
     size_t n = 0;
 
@@ -253,7 +253,7 @@ catalog_relatives(const char *info, const char *cluster, struct catalog_name **o
 size_t
 catalog_clusters(const char *info, struct catalog_name **out)
 {
-    json_t *all = parse_info(info);
+    json_t *all = catalog_parse_info(info);
     size_t n = 0;
 
     *out = MUST(calloc(json_array_size(all) + 1, sizeof **out));
@@ -289,7 +289,7 @@ catalog_read_backups(struct catalog *c, const char *info, const char *cluster, s
 {
     REQUIRE(err != NULL, "there is a place for the reason");
     c->status = STATUS_OTHER;
-    json_t *all = parse_info(info);
+    json_t *all = catalog_parse_info(info);
     const json_t *stanza = json_is_array(all) ? find_stanza(c, all, cluster, err) : NULL;
     const json_t *backups = json_object_get(stanza, "backup");
     const json_t *systems = json_object_get(stanza, "db"); /* oldest first */

@@ -161,4 +161,7 @@ const struct catalog_segment *catalog_last_segment(const struct catalog *c, uint
 
 void catalog_free(struct catalog *c);
 
+/* pgBackRest's `info` as JSON, to be released; or NULL. */
+struct json_t *catalog_parse_info(const char *info);
+
 #endif
