@@ -11,7 +11,9 @@
 #include "base/quote.h"
 #include "base/text.h"
 #include "tools/hactl/app/app.h"
+#include "tools/hactl/app/reader.h"
 #include "tools/hactl/app/system_role.h"
+#include "tools/hactl/app/tls.h"
 #include "tools/hactl/common/editor.h"
 
 /* clang-format off */
@@ -88,6 +90,7 @@ adopt(const struct app *app, const char *verifier, const char *limit)
     sql_refuse(control, SQL(UNADOPTABLE_SQL, app->name));
     sql_run_each(control, control, SQL(ADOPT_SQL, app->name, verifier, limit));
     sql_print(control, app->change.context->out, SQL(ADOPTED_SQL, app->name));
+    reader_forget_password(app);
 }
 
 static void
@@ -143,6 +146,7 @@ app_add(struct app *app)
         adopts = strstr(verifier, "\nadopt\n") != NULL;
         verifier[strcspn(verifier, "\r\n")] = '\0';
     }
+    tls_check(app);
     if (adopts || sql_has_row(control, SQL(IS_BARE_SQL, app->name))) {
         adopt(app, verifier, limit);
     } else {
@@ -152,6 +156,7 @@ app_add(struct app *app)
     app->has_changed = app->err.code == HA_OK;
     sql_run_each(control, control, SQL(DATABASE_SQL, app->name));
     sql_run_each(control, control, SQL(REVOKE_SQL, app->name));
+    tls_apply(app);
     print_limit(app);
     free(verifier);
 }

@@ -15,6 +15,7 @@
 #include "tools/hactl/app/loader.h"
 #include "tools/hactl/app/room.h"
 #include "tools/hactl/app/swap.h"
+#include "tools/hactl/app/tls.h"
 #include "tools/hactl/app/unpack.h"
 #include "tools/hactl/common/caller_file.h"
 #include "tools/hactl/common/environment.h"
@@ -175,6 +176,7 @@ app_alter(struct app *app)
 {
     const struct options *o = &app->change.context->options;
 
+    tls_check(app);
     for (int i = 0; i < o->app.n_extensions; i++) {
         extension_check(&app->control, o->app.extensions[i]);
     }
@@ -204,4 +206,5 @@ app_alter(struct app *app)
         extension_create(app, &live, o->app.extensions[i], "public");
     }
     sql_close(&live);
+    tls_apply(app);
 }

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "tools/hactl/app/swap.h"
+#include "trust/secrets/without_tls.h"
 
 /* clang-format off */
 /* $1 is the application's database, $2 its owner, and $3 the role. The role may also have every
@@ -13,6 +14,7 @@ static const char OBJECTION_SQL[] =
     "WITH ours AS (SELECT d.oid" SWAP_KEPT " UNION SELECT oid FROM pg_database"
     "  WHERE datname IN ($1, current_database())),"
     " acts AS (SELECT m.* FROM pg_roles r, pg_roles m WHERE r.rolname = $3::name"
+    "  AND m.rolname <> '" WITHOUT_TLS_GROUP "'"
     "  AND pg_has_role(r.oid, m.oid, 'MEMBER') AND NOT pg_has_role($2::name, m.oid, 'MEMBER'))"
     " SELECT CASE WHEN $3 NOT IN (SELECT rolname FROM pg_roles)"
     "  THEN 'that role does not exist in this cluster'"

@@ -2,18 +2,19 @@
 
 #include <stdlib.h>
 
-#include "agent/postgres/sql/pg_sql.h"
 #include "base/memory.h"
+#include "base/quote.h"
+#include "base/reader_key.h"
+#include "tools/hactl/app/reader_rights.h"
 #include "tools/hactl/gateway/query.h"
 #include "tools/hactl/gateway/uri.h"
 #include "trust/requests/http_auth.h"
 
-#define USUAL_LIMIT "10" /* connections */
+#define USUAL_LIMIT "30" /* connections; a dashboard opens one for each of its panels */
 
 /* clang-format off */
 #define ROLE_NAME "($1::text || '_readonly')"
 #define IS_MARKED "coalesce('hawser.reader_of=' || $1 = ANY (rolconfig), false)"
-#define KEY_ROLE "hawser_reader_key" /* cannot log in; its random password hash is the key */
 
 /* `app restore` creates a dropped role again, with grants but nothing else. */
 static const char REFUSALS_SQL[] =
@@ -34,8 +35,8 @@ static const char REFUSALS_SQL[] =
     "     (SELECT datdba FROM pg_database WHERE datname = $1)))))";
 
 static const char KEY_SQL[] =
-    "SELECT format('CREATE ROLE " KEY_ROLE " PASSWORD %L', $1::text)"
-    " WHERE to_regrole('" KEY_ROLE "') IS NULL";
+    "SELECT format('CREATE ROLE " READER_KEY_ROLE " PASSWORD %L', $1::text)"
+    " WHERE to_regrole('" READER_KEY_ROLE "') IS NULL";
 
 /* $2: the limit that was given, or "". */
 static const char ROLE_SQL[] =
@@ -50,38 +51,17 @@ static const char SALT_SQL[] =
 
 static const char PASSWORD_SQL[] =
     "SELECT left(encode(sha256(convert_to(k.rolpassword || salt, 'UTF8')), 'hex'), 40)"
-    " FROM pg_authid k, pg_roles r, unnest(r.rolconfig) salt WHERE k.rolname = '" KEY_ROLE "'"
+    " FROM pg_authid k, pg_roles r, unnest(r.rolconfig) salt"
+    " WHERE k.rolname = '" READER_KEY_ROLE "'"
     " AND k.rolpassword <> '' AND r.rolname = $1 AND salt LIKE 'hawser.reader_salt=%'";
 
-/* $1: the role; $2, $3: what precedes and follows the statements of each transaction. Of a
- * superuser's objects, the role gets only those that the application can read. */
-static const char GRANTS_SQL[] =
-    "WITH d AS (SELECT * FROM pg_database WHERE datname = current_database()),"
-    " plain AS (SELECT oid FROM pg_roles WHERE NOT rolsuper AND rolname !~ '^(pg_|hawser_)'"
-    "  AND rolname <> $1::name),"
-    " schemas AS (SELECT n.* FROM pg_namespace n, d WHERE nspname !~ '^(pg_|information_schema$)'"
-    "  AND (nspowner IN (TABLE plain) OR has_schema_privilege(datdba, n.oid, 'USAGE'))),"
-    " tables AS (SELECT c.oid, relowner FROM pg_class c, d WHERE relkind::text ~ '[rpvmfS]'"
-    "  AND relnamespace IN (SELECT oid FROM schemas)"
-    "  AND (relowner IN (TABLE plain) OR has_table_privilege(datdba, c.oid, 'SELECT'))),"
-    " creators (role) AS (SELECT datdba FROM d UNION SELECT nspowner FROM schemas"
-    "  UNION SELECT relowner FROM tables"
-    "  UNION SELECT p.oid FROM plain p, d WHERE pg_has_role(p.oid, datdba, 'MEMBER')"
-    "  UNION SELECT grantee FROM (SELECT datacl FROM d UNION ALL SELECT nspacl FROM schemas)"
-    "   lists (acl), aclexplode(acl) WHERE privilege_type = 'CREATE'),"
-    " steps (step, statement) AS ("
-    "  SELECT 0, format('GRANT CONNECT ON DATABASE %I TO %I', datname, $1) FROM d"
-    "  UNION ALL SELECT 0, format('ALTER DEFAULT PRIVILEGES FOR ROLE %s GRANT %s TO %I',"
-    "   role::regrole, what, $1) FROM creators, unnest(ARRAY['USAGE ON SCHEMAS',"
-    "   'SELECT ON TABLES', 'SELECT ON SEQUENCES']) what"
-    "   WHERE role IN (TABLE plain) OR role = (SELECT datdba FROM d)"
-    "  UNION ALL SELECT 1, format('GRANT USAGE ON SCHEMA %I TO %I', nspname, $1) FROM schemas"
-    "   WHERE NOT has_schema_privilege($1, oid, 'USAGE')"
-    "  UNION ALL SELECT 2 + row_number() OVER () / 200,"
-    "   format('GRANT SELECT ON %s TO %I', oid::regclass, $1) FROM tables"
-    "   WHERE NOT has_table_privilege($1, oid, 'SELECT'))"
-    " SELECT $2::text || string_agg(statement, ';') || $3::text FROM steps"
-    " GROUP BY step ORDER BY step";
+static const char HAS_PASSWORD_SQL[] =
+    "SELECT FROM pg_authid WHERE rolname = $1 AND rolpassword <> ''";
+
+/* The salt comes after the grants, so an interrupted first run is completed by the next. */
+static const char HAS_SALT_SQL[] =
+    "SELECT FROM pg_roles, unnest(rolconfig) s"
+    " WHERE rolname = $1 AND s LIKE 'hawser.reader_salt=%'";
 
 static const char SUMMARY_SQL[] =
     "SELECT format('The role %s can read the database %s, and cannot change it. It is limited to"
@@ -103,11 +83,35 @@ reader_admit(const struct app *app, const char *database)
     char *role = reader_find(app);
 
     if (*role != '\0') {
-        struct sql s = sql_open(&app->primary, database);
+        reader_rights_carry(app, role, database);
+    }
+    free(role);
+}
 
-        sql_run(&s, SQL("SET jit = off; SET standard_conforming_strings = on"));
-        sql_run_each(&s, &s, SQL(GRANTS_SQL, role, SQL_TRIGGERS_OFF, SQL_TRIGGERS_BACK));
-        sql_close(&s);
+void
+reader_shut_out(const struct app *app, const char *database)
+{
+    char *role = reader_find(app);
+
+    if (*role != '\0') {
+        reader_rights_allow_connection(app, role, database, false);
+    }
+    free(role);
+}
+
+void
+reader_forget_password(const struct app *app)
+{
+    char *role = reader_find(app);
+
+    if (*role != '\0' && sql_has_row(&app->control, SQL(HAS_PASSWORD_SQL, role))) {
+        sql_run_each(&app->control,
+                     &app->control,
+                     SQL("SELECT format('ALTER ROLE %I PASSWORD NULL', $1::text)", role));
+        named_fprintf(app->change.context->out,
+                      "the read-only login has lost its password too. To get a new one, run: hactl "
+                      "app url %s --read-only\n",
+                      quote_shell(app->name).text);
     }
     free(role);
 }
@@ -118,7 +122,7 @@ create_key(const struct app *app)
     char random[HTTP_AUTH_NONCE_SIZE];
 
     http_auth_nonce(random);
-    char *verifier = MUST(query_verifier(KEY_ROLE, random));
+    char *verifier = MUST(query_verifier(READER_KEY_ROLE, random));
 
     sql_run_each(&app->control, &app->control, SQL(KEY_SQL, verifier));
     free(verifier);
@@ -141,13 +145,12 @@ can_log_in(const struct app *app, const char *role, const char *password)
 static char *
 provide_password(struct app *app, const char *role)
 {
-    static const char HAS_ONE[] = "SELECT FROM pg_authid WHERE rolname = $1 AND rolpassword <> ''";
     static const char SET[] =
         "SELECT format('ALTER ROLE %I LOGIN PASSWORD %L', $1::text, $2::text)";
     const struct sql *control = &app->control;
     char *password = sql_text(control, SQL(PASSWORD_SQL, role));
     const bool is_new = app->change.context->options.app.renews_password || *password == '\0' ||
-                        !sql_has_row(control, SQL(HAS_ONE, role));
+                        !sql_has_row(control, SQL(HAS_PASSWORD_SQL, role));
 
     if (is_new) {
         char salt[HTTP_AUTH_NONCE_SIZE];
@@ -160,7 +163,8 @@ provide_password(struct app *app, const char *role)
     if (sql_is_well(control) && *password == '\0') {
         (void)err_set(&app->err,
                       HA_EFAILED,
-                      "the role " KEY_ROLE " has lost its password, from which the passwords of "
+                      "the role " READER_KEY_ROLE
+                      " has lost its password, from which the passwords of "
                       "read-only logins are derived. Drop that role");
     } else if (sql_is_well(control) && (is_new || !can_log_in(app, role, password))) {
         char *verifier = MUST(query_verifier(role, password));
@@ -183,8 +187,9 @@ app_url(struct app *app)
     sql_run_each(control, control, SQL(ROLE_SQL, app->name, limit != NULL ? limit : ""));
     app->has_changed = app->err.code == HA_OK;
     create_key(app);
-    reader_admit(app, app->name);
     char *role = reader_find(app);
+
+    reader_rights_grant(app, role, !sql_has_row(control, SQL(HAS_SALT_SQL, role)));
     char *password = provide_password(app, role);
 
     sql_print(control, c->err, SQL(SUMMARY_SQL, role, app->name));

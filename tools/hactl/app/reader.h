@@ -16,7 +16,12 @@
 /* The role's name, or "" if the application has no read-only login; to be freed. */
 char *reader_find(const struct app *app);
 
-/* Lets the read-only login, if there is one, read that database of the application. */
+/* These three do nothing without a read-only login. The first is for a database that is about to
+ * replace the live one, and the second for the one that was replaced. */
 void reader_admit(const struct app *app, const char *database);
+void reader_shut_out(const struct app *app, const char *database);
+
+/* The data may be a copy, in which the original's password must not stay valid. */
+void reader_forget_password(const struct app *app);
 
 #endif

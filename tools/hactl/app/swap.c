@@ -195,6 +195,9 @@ rename_both(const struct app *app, const char *other, const char *former)
     }
     rename_database(&s, other, app->name);
     sql_run_each(&s.control, &s.control, SQL(MARK_SQL, app->name, former));
+    if (*former != '\0') {
+        reader_shut_out(app, former);
+    }
     sql_close(&s.watcher);
     if (!sql_is_well(&s.control)) {
         PQclear(PQexec(s.control.conn, "ROLLBACK"));

@@ -6,6 +6,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "tools/hactl/app/app.h"
+#include "tools/hactl/app/tls.h"
 #include "tools/hactl/verbs.h"
 
 static const char LOCK_SQL[] =
@@ -14,6 +15,31 @@ static const char LOCK_SQL[] =
 
 typedef void action_fn(struct app *app);
 
+static bool
+alters_database(const struct options *o)
+{
+    return o->app.locale != NULL || o->app.n_extensions > 0;
+}
+
+/* The role need not be an application's. */
+static void
+alter_role(struct app *app)
+{
+    const struct options *o = &app->change.context->options;
+
+    tls_check(app);
+    if (!o->is_dry_run) {
+        tls_apply(app);
+    }
+    (void)snprintf(app->done,
+                   sizeof app->done,
+                   o->is_dry_run ? "the exemption of %s from TLS can be changed"
+                   : o->app.forgoes_tls
+                       ? "%s can connect without TLS, so its data may cross the network unencrypted"
+                       : "new connections of %s must use TLS",
+                   app->name);
+}
+
 /* NULL if the words and the options fit no action. */
 static action_fn *
 choose(const struct options *o)
@@ -21,13 +47,15 @@ choose(const struct options *o)
     const char *word = o->words[0];
     const int n_of_restore = (o->open.time != NULL) + o->upgrade.is_undo + o->upgrade.is_finish;
     const bool fills = o->open.time != NULL || o->app.locale != NULL || strcmp(word, "load") == 0;
-    const bool alters = o->app.locale != NULL || o->app.n_extensions > 0;
+    const bool alters = alters_database(o) ||
+                        (o->app.forgoes_tls != o->app.demands_tls && strcmp(word, "add") != 0);
     const bool is_url = strcmp(word, "url") == 0;
 
     if (n_of_restore != (strcmp(word, "restore") == 0) || alters != (strcmp(word, "alter") == 0) ||
         (o->is_dry_run && !alters) || (o->app.drops_data && strcmp(word, "remove") != 0) ||
         (o->app.allows_errors && !fills) || (o->app.owner != NULL && strcmp(word, "load") != 0) ||
-        o->is_read_only != is_url || (o->app.renews_password && !is_url) ||
+        (o->app.demands_tls && (o->app.forgoes_tls || !alters)) || o->is_read_only != is_url ||
+        (o->app.renews_password && !is_url) ||
         (o->app.connection_limit != NULL && strcmp(word, "add") != 0 && !is_url)) {
         return NULL;
     }
@@ -40,7 +68,7 @@ choose(const struct options *o)
            : strcmp(word, "dump") == 0   ? app_dump
            : strcmp(word, "remove") == 0 ? app_remove
            : is_url                      ? app_url
-           : alters                      ? app_alter
+           : alters                      ? (alters_database(o) ? app_alter : alter_role)
            : o->upgrade.is_undo          ? app_undo
            : o->upgrade.is_finish        ? app_finish
            : o->open.time != NULL        ? app_restore
@@ -52,7 +80,8 @@ begin(struct app *app, const json_t *picture, action_fn action)
 {
     /* The argument of `list` is a file. */
     const char *name = action == app_list ? "-" : app->name;
-    const bool takes_any_name = action == app_psql || action == app_list || action == app_state;
+    const bool takes_any_name =
+        action == app_psql || action == app_list || action == app_state || action == alter_role;
 
     app->primary = (struct sql_server){app->change.context,
                                        picture,
@@ -115,9 +144,10 @@ verb_app(struct context *c)
     if (action == NULL) {
         named_fputs("hactl: usage: hactl app restore NAME --time TIME | --undo | --finish\n"
                     "    or: load NAME FILE; dump NAME; psql NAME [-- OPTION...];\n"
-                    "    alter NAME --locale NAME | --extension NAME; remove NAME [--drop-data];\n"
+                    "    alter NAME --locale NAME | --extension NAME | --no-tls | --tls;\n"
+                    "    remove NAME [--drop-data];\n"
                     "    url NAME --read-only [--new] [--connection-limit N];\n"
-                    "    add NAME FILE [--connection-limit N]; state NAME; list FILE\n",
+                    "    add NAME FILE [--connection-limit N] [--no-tls]; state NAME; list FILE\n",
                     c->err);
         return EXIT_USAGE;
     }

@@ -12,6 +12,7 @@
 #include "tools/hactl/settings/document_faults.h"
 #include "tools/hactl/settings/document_text.h"
 #include "tools/hactl/settings/hba_rule.h"
+#include "tools/hactl/settings/restored.h"
 #include "tools/hactl/status/render.h"
 #include "tools/hactl/verbs.h"
 
@@ -130,6 +131,33 @@ tidy_line(char *line)
     return line + strspn(line, BLANKS);
 }
 
+/* PostgreSQL rejects a client that matches no line, but Hawser's default rule would admit it. A
+ * file that only rejects cannot be a server's complete file, so it is meant for that rule. */
+static void
+close_rules(const struct context *c, json_t *changes)
+{
+    static const char *const ENDS[] = {"host all all all reject", "local all all reject"};
+
+    if (!hba_rule_admits_any(changes) && hba_rule_is_reached(changes, ENDS[0])) {
+        named_fputs(
+            "hactl: warning: this file only rejects clients, so all other clients can still "
+            "log in with a password\n",
+            c->err);
+        return;
+    }
+    for (size_t i = 0; i < HA_COUNT_OF(ENDS); i++) {
+        if (!hba_rule_is_reached(changes, ENDS[i])) {
+            continue;
+        }
+        append_change(changes, "hba", 0, ENDS[i]);
+        named_fprintf(
+            c->err,
+            "hactl: note: PostgreSQL rejects clients that match no rule of a file, so this "
+            "rule is added at the end: %s\n",
+            ENDS[i]);
+    }
+}
+
 /* `numbers` gets the line of the file for each rule. */
 static bool
 load(const struct context *c, size_t n_lines, json_t *changes, json_t *numbers)
@@ -168,6 +196,10 @@ load(const struct context *c, size_t n_lines, json_t *changes, json_t *numbers)
         }
     }
     free(text);
+    if (faults.code == HA_OK && json_array_size(numbers) > 0 &&
+        strcmp(c->options.verb, "hba") == 0) {
+        close_rules(c, changes);
+    }
     if (faults.code != HA_OK) {
         named_fprintf(c->err, "hactl: %s: %s\n", path, faults.text);
     }
@@ -218,20 +250,6 @@ add(const struct context *c, const json_t *lines, json_t *changes)
     append_change(changes, c->options.verb, (long)place, line);
 }
 
-static void
-warn_of_default_rule(const struct context *c, const json_t *changes)
-{
-    const char *who = is_hba(c) ? hba_rule_unmatched(changes) : NULL;
-
-    if (who != NULL) {
-        named_fprintf(c->err,
-                      "hactl: warning: %s that match none of these rules, including remote ones, "
-                      "can still log in with a password. To reject them, run: hactl hba add 'host "
-                      "all all all reject'\n",
-                      who);
-    }
-}
-
 /* False, with a message, when the command line says no change. */
 static bool
 read_command(const struct context *c, const json_t *lines, json_t *changes, json_t *numbers)
@@ -280,15 +298,15 @@ change_lines(struct change *ch, int64_t version, const json_t *lines)
         status = json_array_size(numbers) > 0 ? refuse_file(ch, answer, numbers)
                                               : document_refuse(ch, picture_text(answer, "text"));
     }
-    if (status == EXIT_YES && json_array_size(numbers) > 0) {
-        warn_of_default_rule(ch->context, changes);
-    }
     json_decref(numbers);
     if (status == EXIT_YES) {
         document_report(ch->context, answer, true);
     }
     if (status == EXIT_YES && !ch->context->options.is_dry_run) {
-        status = await_nodes(ch, picture_int(answer, "version"));
+        status = is_hba(ch->context) && is_command(&ch->context->options, "load", 2)
+                     ? restored_confirm_rules(ch)
+                     : status;
+        status = status == EXIT_YES ? await_nodes(ch, picture_int(answer, "version")) : status;
     }
     json_decref(answer);
     json_decref(body);

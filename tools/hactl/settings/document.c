@@ -317,6 +317,9 @@ document_ask(struct change *ch, int64_t version, json_t *body, json_t **answer)
     if (ch->context->options.is_dry_run) {
         (void)json_object_set_new(body, "dry_run", json_true());
     }
+    if (ch->has_stored_rules) {
+        (void)json_object_set_new(body, "stored_rules", json_true());
+    }
     for (;;) {
         status = name_version(ch, version, body);
         status = status == EXIT_YES ? post_until_decided(ch, body, &a) : status;

@@ -147,13 +147,20 @@ hba_rule_hidden_by(const json_t *rules, size_t n, const char *line)
     return left == 0 ? first : 0;
 }
 
-const char *
-hba_rule_unmatched(const json_t *rules)
+bool
+hba_rule_is_reached(const json_t *rules, const char *line)
 {
-    unsigned left = NETWORK & SESSIONS;
+    return hba_rule_hidden_by(rules, json_array_size(rules), line) == 0;
+}
+
+bool
+hba_rule_admits_any(const json_t *rules)
+{
+    bool admits = false;
 
     for (size_t i = 0; i < json_array_size(rules); i++) {
-        left &= ~reach_at(rules, i).all;
+        admits |= picture_text(json_array_get(rules, i), "value")[0] != '\0' &&
+                  !reach_at(rules, i).rejects;
     }
-    return left == 0 ? NULL : (left & IPV4) == 0 ? "IPv6 clients" : "clients";
+    return admits;
 }

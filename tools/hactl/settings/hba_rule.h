@@ -7,6 +7,7 @@
 #define HA_TOOLS_HACTL_HBA_RULE_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
 /* Moves `*at` to the next field, which may be a list. Returns its length; 0 at a comment. */
 size_t hba_rule_next_field(const char **at);
@@ -21,7 +22,10 @@ size_t hba_rule_place(const json_t *rules, const char *line);
 /* The number of the first rule in the way, if the first `n` leave the line no client; or 0. */
 size_t hba_rule_hidden_by(const json_t *rules, size_t n, const char *line);
 
-/* Who can get past all rules to the default one over the network, in words; or NULL. */
-const char *hba_rule_unmatched(const json_t *rules);
+/* Some client could get past all rules to that line. */
+bool hba_rule_is_reached(const json_t *rules, const char *line);
+
+/* Not all of the rules reject. */
+bool hba_rule_admits_any(const json_t *rules);
 
 #endif

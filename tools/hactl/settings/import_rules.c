@@ -265,6 +265,8 @@ enum exit_status
 import_rules_take(const struct import_rules *im)
 {
     json_t *maps = json_object_get(im->file->lines, "ident");
+
+    im->ch->has_stored_rules = true;
     enum exit_status status = take_hba_if_in_force(im);
 
     if (status == EXIT_YES && maps != NULL) {

@@ -10,6 +10,7 @@
 #include "tools/hactl/settings/document_faults.h"
 #include "tools/hactl/settings/document_merge.h"
 #include "tools/hactl/settings/document_text.h"
+#include "tools/hactl/settings/restored.h"
 #include "tools/hactl/settings/settings_restart.h"
 
 #define PAGE "/hawser/document"
@@ -204,8 +205,10 @@ enum exit_status
 settings_apply(struct change *ch)
 {
     bool is_settled;
+    const enum exit_status status = apply_file(ch, ch->context->options.words[1], &is_settled);
 
-    return apply_file(ch, ch->context->options.words[1], &is_settled);
+    return status == EXIT_YES && !ch->context->options.is_dry_run ? restored_confirm_rules(ch)
+                                                                  : status;
 }
 
 enum exit_status
