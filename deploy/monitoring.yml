@@ -14,6 +14,7 @@ services:
     secrets:
       - {source: monitor_pass, target: monitor_pass, uid: "65534", mode: 0400}
     # In the host network, the exporter connects to that node's PostgreSQL, and listens on port 9187.
+    # Hawser's firewall opens that port only to the addresses of `hawser firewall allow`.
     networks: [node]
     cap_drop: [ALL]
     read_only: true

@@ -37,7 +37,7 @@ services:
       REPLICATION_PASSWORD_FILE: /run/secrets/replication_pass
       HA_CLIENT_NETWORKS: ${HA_CLIENT_NETWORKS:-}
       HA_CLIENT_TLS: ${HA_CLIENT_TLS:-}
-      HA_TLS_NAMES: ${HA_TLS_NAMES:-}
+      HA_TLS_NAMES: haproxy,${STACK:-hawser}_haproxy,${HA_TLS_NAMES:-}
       HA_INITDB_ENV: ${HA_INITDB_ENV:-}
       HA_SERVER_ENV: ${HA_SERVER_ENV:-}
       HA_LOCAL_AUTH: ${HA_LOCAL_AUTH:-}
@@ -112,10 +112,12 @@ services:
       HA_RESTORE_CLUSTER: ${HA_RESTORE_CLUSTER:-}
       HA_RESTORE_TIMELINE: ${HA_RESTORE_TIMELINE:-}
       HA_RESTORE_AS_OF: ${HA_RESTORE_AS_OF:-}
+      HA_RESTORE_SETTINGS: ${HA_RESTORE_SETTINGS:-}
       PGPOOL_HOSTS: ${PGPOOL_HOSTS:-tasks.pgpool}
       PGPOOL_PCP_PORT: ${PGPOOL_PCP_PORT:-}
       PCP_USER: ${PCP_USER:-}
       PCP_PASSWORD_FILE: /run/secrets/pcp_pass
+      HA_GATEWAY_NAMES: database,tasks.database,${STACK:-hawser}_database,${HA_GATEWAY_NAMES:-}
     # Only root may read these secrets, so that SQL cannot read them. Docker's default is 0444.
     secrets:
       - {source: superadmin_pass, target: superadmin_pass, mode: 0400}

@@ -43,6 +43,7 @@ services:
       HA_LOG_FORMAT: ${HA_LOG_FORMAT:-}
       HACTL_TZ: ${HACTL_TZ:-}
       HAWSER_COMMAND: ${HAWSER_COMMAND:-}
+      HA_GATEWAY_NAMES: witness,tasks.witness,${STACK:-hawser}_witness,${HA_GATEWAY_NAMES:-}
     # Only root may read these secrets, so that SQL cannot read them. Docker's default is 0444.
     secrets:
       - {source: ha_secret, target: ha_secret, mode: 0400}

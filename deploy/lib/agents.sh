@@ -104,6 +104,20 @@ ask_swarm_for_members() {
     if [ -n "$reader" ]; then decide look 2>/dev/null; else find_running_members service "${STACK}_database"; fi
 }
 
+# The agents show the names of roles, databases and slots only to a client with a secret. The arguments are options of
+# hactl. If this fails, the status without those names stays.
+ask_for_details() {
+    local id
+    id=$(member_here)
+    doing "asking the agents for the details"
+    if [ -n "$id" ]; then
+        timeout 10 docker exec -e "$(as_hactl)" "$id" hactl status "$@"
+    elif [ ${#swarm[@]} -gt 0 ]; then
+        in_task OBSERVER status "$@"
+    fi >"$scratch/details" 2>/dev/null || true
+    [ ! -s "$scratch/details" ] || mv "$scratch/details" "$scratch/said"
+}
+
 # A Swarm without a leader holds the status up only if the file and this node lead to no agent. The arguments are
 # options of hactl.
 show_status() {
@@ -123,6 +137,7 @@ show_status() {
         ask_agents hactl status "$@" >"$scratch/said" 2>"$scratch/unsaid" || status=$?
         if [ "$status" -eq 3 ]; then tell_tasks >>"$scratch/said"; else see_status || true; fi
     fi
+    [ -z "${seen[has_hidden_details]:-}" ] || ask_for_details "$@"
     doing ''
     cat "$scratch/unsaid" >&2
     cat "$scratch/said"

@@ -95,6 +95,16 @@ is_password_declared() {
     grep -qE "^${1//./\\.}: .*(password_file|verifier)=" "$scratch/roles"
 }
 
+refuse_completed_services() {
+    local name states
+    for name in $1; do
+        states=$(docker service ps --format '{{.CurrentState}}' "$name")
+        [[ $states != *Complete* || $states = *Running* || -n ${option[force]} ]] ||
+            die "the service $name has already completed, and Swarm would run it again if its secrets changed." \
+                "Nothing was changed. Remove that service. If it may run again, run: $(again --force)"
+    done
+}
+
 # $1: the role; $2: the port. A repetition begins anew, with yet another password.
 renew_password() {
     local old mounts name has
@@ -110,12 +120,7 @@ renew_password() {
         die "the password of $1 is managed by $(me roles) or ROLE_SECRETS, so nothing was changed. To change it" \
             "there, see docs/guide/roles.md"
     fi
-    for name in $(services_of_mounts "$mounts"); do
-        has=$(docker service ps --format '{{.CurrentState}}' "$name")
-        [[ $has != *Complete* || $has = *Running* || -n ${option[force]} ]] ||
-            die "the service $name has already completed, and Swarm would run it again if its secrets changed." \
-                "Nothing was changed. Remove that service. If it may run again, run: $(again --force)"
-    done
+    refuse_completed_services "$(services_of_mounts "$mounts")"
     doing "changing the password (if this is interrupted, run the command again)"
     choose_password
     for name in url password; do

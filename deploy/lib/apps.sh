@@ -68,12 +68,22 @@ create_role_and_database() {
 
 # $1: the application; then more options.
 alter_app() {
-    [ ${#of_hactl[@]} -eq 0 ] || run_in_session app alter "$@" "${of_hactl[@]}" ${option[force]:+--force} </dev/null
+    local options=("${of_hactl[@]}" ${option[no_tls]:+--no-tls})
+    [ ${#options[@]} -eq 0 ] || run_in_session app alter "$@" "${options[@]}" ${option[force]:+--force} </dev/null
 }
 check_app_options() { alter_app "$1" --dry-run >/dev/null; }
 
 # $1: the role; $2: the network; $3: the port.
 print_app() {
+    local tls='' mount='' secret=''
+    if [ -z "${option[no_tls]}" ]; then
+        tls='      # The cluster refuses connections without TLS. Keep these three, which turn it on in most drivers.
+      PGSSLMODE: require
+      PGSSL: require
+      NODE_EXTRA_CA_CERTS: /run/secrets/database_ca
+'
+        mount=', database_ca' secret=$'\n'"  database_ca: {external: true, name: \"${STACK}_ca\"}"
+    fi
     doing ''
     cat >&3 <<END
 # A stack file for your application. Add its image, and keep only the variables that it reads.
@@ -87,7 +97,7 @@ services:
       PGPORT: "$3"
       PGUSER: "$1"
       PGDATABASE: "$1"
-    secrets: [database_url, database_password]
+$tls    secrets: [database_url, database_password$mount]
     networks: [default, hawser]
     # Without these settings, a query can hang for two hours if a database machine loses power.
     sysctls:
@@ -100,7 +110,7 @@ networks:
   hawser: {external: true, name: $2}
 secrets:
   database_url: {external: true, name: "${STACK}_url_$1"}
-  database_password: {external: true, name: "${STACK}_password_$1"}
+  database_password: {external: true, name: "${STACK}_password_$1"}$secret
 END
 }
 
@@ -110,12 +120,18 @@ print_password() {
     echo
 } >&3
 
+tell_of_tls() {
+    say "the client must use TLS. Most do that automatically. For JavaScript drivers, see" \
+        "docs/guide/applications.md#tls"
+}
+
 # $1: the role; $2: the secret with its password; $3: the host and the port.
 print_url() {
     local password
     password=$(trap end_session EXIT; print_secret "$2")
     [ -n "$password" ] || die "the password of $1 could not be read. Run this command again"
     echo "postgresql://$1:$password@$3/$1" >&3
+    tell_of_tls
 }
 
 # hactl prints the addresses of the database servers. $1: the application; $2: the gateway's host and port.
@@ -127,6 +143,7 @@ print_read_only_url() {
         die "the read-only login of $1 is not ready. Fix the error above, then run this command again"
     url=${url#*://}
     echo "postgresql://${url%%@*}@$2/$1" >&3
+    tell_of_tls
 }
 
 # A verifier is known by its salt, which is no secret. The copies of a password have other names.

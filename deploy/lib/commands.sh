@@ -87,13 +87,13 @@ declare -A OPTIONS=(
     [deployed]='--env --env-py'
     [secrets]='--env --env-py'
     [save]=--env
-    ['app add']='--locale --extension --force --env'
+    ['app add']='--locale --extension --no-tls --force --env'
     ['app list']=--env
     ['app psql']=--env
     ['app dump']=--env
     ['app load']='--allow-errors --owner --force --env'
     ['app restore']='--time --latest --lsn --undo --finish --allow-errors --force --env'
-    ['app alter']='--locale --extension --dry-run --allow-errors --force --env'
+    ['app alter']='--locale --extension --no-tls --tls --dry-run --allow-errors --force --env'
     ['app password']='--new --force --env'
     ['app url']='--read-only --new --env'
     ['app remove']='--drop-data --force --env'
@@ -196,6 +196,8 @@ declare -A VALUE_OF=(
     [--owner]=ROLE
     [--new]=''
     [--read-only]=''
+    [--no-tls]=''
+    [--tls]=''
     [--drop-data]=''
     [--from]=SOURCE
     [--cluster]=ID
@@ -241,6 +243,8 @@ declare -A FIELD_OF=(
     [--owner]=owner
     [--new]=new
     [--read-only]=read_only
+    [--no-tls]=no_tls
+    [--tls]=tls
     [--drop-data]=drop_data
     [--from]=from
     [--cluster]=cluster
@@ -291,6 +295,8 @@ FIELDS=(
     owner
     new
     read_only
+    no_tls
+    tls
     drop_data
     from
     cluster
@@ -334,6 +340,7 @@ FIELDS=(
     stage
     rotation_step
     saved_cluster
+    has_saved_settings
     cluster_id
     ca
 )

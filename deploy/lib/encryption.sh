@@ -158,6 +158,6 @@ encrypt_backups() {
     [ "${seen[site.role]:-}" = standby ] || wait_for_encrypted_backup "$before"
     say "new backups are encrypted. The earlier ones stay restorable, and are deleted when they expire"
     [ -z "${extra[PGBACKREST_REPO2_PATH]:+1}" ] || [ -n "${extra[PGBACKREST_REPO2_CIPHER_TYPE]:-}" ] ||
-        warn "the second repository is still not encrypted. See docs/guide/backup-encryption.md"
+        warn "a second repository that has unencrypted backups stays unencrypted. See docs/guide/backup-encryption.md"
     docker config inspect "${STACK}_saved" >/dev/null 2>&1 || warn_of_passphrase
 }

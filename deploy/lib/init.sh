@@ -95,6 +95,7 @@ tell_of_firewall() {
     [ "${option[firewall]:-$(setting HAWSER_FIREWALL)}" = off ] ||
         say "a firewall will close Hawser's ports to all hosts outside the Swarm. To allow a client or a monitoring" \
             "server later, run: $(me firewall allow ADDRESS)"
+    say "close Swarm's own ports 2377, 7946 and 4789 to other hosts yourself, because Hawser leaves them alone"
 }
 
 write_first_file() {

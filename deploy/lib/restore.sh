@@ -57,7 +57,7 @@ check_restore() {
             "deployed"
 }
 
-# The declared settings, access rules and roles are in no backup. The file outlasts an interruption.
+# The current settings and access rules may be newer than those in the backup. The file outlasts an interruption.
 keep_declared_settings() {
     [ -z "$saved_settings" ] || return 0
     need_session
@@ -98,7 +98,7 @@ deploy_restore() {
     while [[ -n $former_cluster && $SECONDS -lt $until ]] && { see_status || true; [ -n "${seen[cluster_id]}" ]; }; do
         sleep 0.5
     done
-    option[saved_cluster]=$1
+    option[saved_cluster]=$1 option[has_saved_settings]=${saved_settings:+1}
     decide deploy
 }
 
@@ -115,6 +115,8 @@ wait_restored() {
         doing "restoring${seen[progress]:+: ${seen[progress]}}"
         if [ -n "${seen[restored]}" ]; then
             echo "Restored: ${seen[restored]}"
+            [[ -n ${option[has_saved_settings]:-} || -z ${seen[restored_settings.text]:-} ]] ||
+                say "${seen[restored_settings.text]}"
             return 0
         elif [ -n "${seen[is_restore_ignored]:-}" ]; then
             die "nothing was restored, because the volumes of $STACK already contain data, and the cluster is running" \
@@ -148,6 +150,8 @@ restore() {
     decide restore
     say "the restore has started, and continues even if you interrupt this command. To see the progress, run:" \
         "$(me status)"
+    [ -z "$saved_settings" ] || say "if you interrupt it before the saved settings are applied, only the superuser" \
+        "can log in until you run: $(me settings apply "$saved_settings")"
     wait_restored
     rm -f "${option[env_file]}.settings"
     share_file

@@ -60,7 +60,7 @@ tell_age_of_saved() {
     member=$(database_here) && [ -n "$member" ] || return 0
     timeout 5 docker exec "$member" hactl settings show >"$scratch/settings" 2>/dev/null || return 0
     if [ -z "$sum" ]; then
-        warn "the cluster's secrets and settings have not been saved. The backups do not contain them, and you need" \
+        warn "the cluster's secrets and hawser.env have not been saved. The backups do not contain them, and you need" \
             "them if all machines are lost. To save them, run: $(me save FILE)"
     elif [ "$sum" != "$(sum_of_saved "${seen[cluster_id]}" "$scratch/settings")" ]; then
         warn "your saved file of secrets and settings is out of date, because the cluster, a secret or a setting has" \
@@ -195,13 +195,15 @@ restore_file() {
     keep_draft 644
 }
 
-# What was declared for one member goes to the machine that takes its place.
+# What was declared for one member goes to the machine that takes its place. A copy gets no setting that runs a command.
 with_new_addresses() {
     local old new
     old=$(xargs -n 1 <"$saved/members")
     new=$({ setting PRIMARY_IP; setting REPLICAS_IP; } | tr , " " | xargs -n 1 | sort)
-    awk -v old="$(grep -vxF "$new" <<<"$old" | xargs)" -v new="$(grep -vxF "$old" <<<"$new" | xargs)" '
+    awk -v is_copy="$([ "$STACK" = "$saved_stack" ] || echo 1)" \
+        -v old="$(grep -vxF "$new" <<<"$old" | xargs)" -v new="$(grep -vxF "$old" <<<"$new" | xargs)" '
         BEGIN {n = split(old, from); split(new, to); for (i = 1; i <= n && i in to; i++) map[from[i] "]"] = to[i] "]"}
+        is_copy && /^([a-z0-9_.]*_command|archive_library) = / {next}
         /^\[/ && $2 in map {$2 = map[$2]}
         NR > 1 || !/^# version / {print}' "$saved/settings"
 }
@@ -259,7 +261,7 @@ prepare_restore_from_file() {
     [ -z "$(setting WITNESS_IPS)" ] || option[witness]=1
 }
 
-# As early as the agents take them: until then the access rules are not in force.
+# As early as the agents take them. Until then, the restored cluster admits only the superuser.
 apply_saved_settings() {
     [[ -n $saved_settings && -n $1$(database_here) ]] || return 0
     need_session
@@ -268,7 +270,7 @@ apply_saved_settings() {
         saved_settings=''
     elif [ -n "$1" ]; then
         cat "$scratch/applied" >&2
-        die "the data was restored, but the saved settings and access rules were NOT applied. Correct" \
-            "$saved_settings, then pass it as standard input to: $(me settings apply -)"
+        die "the data was restored, but the saved settings and access rules were NOT applied, so only the superuser" \
+            "can log in. Correct $saved_settings, then pass it as standard input to: $(me settings apply -)"
     fi
 }

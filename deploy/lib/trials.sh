@@ -133,7 +133,7 @@ in_task() (
     create_task_of_subshell "${STACK}_hactl_$$" "$(on_this_node)" --log-driver json-file \
         --secret "source=${!secret},target=secret,mode=0400" --env "HA_$1_SECRET_FILE=/run/secrets/secret" \
         --env "PRIMARY_IP=$MEMBERS_PRIMARY_IP" --env "REPLICAS_IP=$MEMBERS_REPLICAS_IP" \
-        --env "HA_HTTP_PORT=${HA_HTTP_PORT:-8008}" "$reader" hactl "${@:2}" >"$scratch/task" || exit
+        --env "HA_HTTP_PORT=${HA_HTTP_PORT:-8008}" --env "$(as_hactl)" "$reader" hactl "${@:2}" >"$scratch/task" || exit
     id=$(await_container "$(<"$scratch/task")") || exit
     docker logs --follow "$id"
     [ "$(docker wait "$id")" = 0 ]

@@ -446,6 +446,9 @@ decide_deploy(struct deployment *d)
     if (request.wait) {
         wait_for_all(d);
     }
+    if (request.wait && applications(d).n > 0) {
+        STEP(renew_ca);
+    }
     STEP(tell_cluster);
     if (request.wait && json_object_get(d->configs, of_stack("unproven")) != NULL) {
         STEP(prove_first_deployment, format("%zu", env_list(VOTERS).n));

@@ -327,7 +327,8 @@ void cluster_judge(struct deployment *d);
 /* ---- restore_plan.c ---- */
 
 #define RESTORE_VARIABLES                                                                          \
-    "HA_RESTORE_FROM HA_RESTORE_TO HA_RESTORE_CLUSTER HA_RESTORE_TIMELINE HA_RESTORE_AS_OF"
+    "HA_RESTORE_FROM HA_RESTORE_TO HA_RESTORE_CLUSTER HA_RESTORE_TIMELINE HA_RESTORE_AS_OF "       \
+    "HA_RESTORE_SETTINGS"
 
 void restore_plan(struct deployment *d);
 /* What a restore has added to the volume's name, or "". */

@@ -85,7 +85,7 @@ decide_add_app(struct deployment *d)
     }
     STEP(create_role_and_database, name);
     STEP(alter_app, name);
-    STEP(end_session);
+    STEP(renew_ca);
     STEP(renew_url, name, port_for_applications(gateway));
     TELL("say the role %s owns the database %s. Its password is in the Docker secret %s%s",
          name,
@@ -246,6 +246,7 @@ decide_save(struct deployment *d)
         list_add(&secrets, has_secret(d, url) ? url : "");
         list_add(&secrets, of_stack(format("password_%s", role)));
     }
+    list_add(&secrets, has_secret(d, of_stack("ca")) ? of_stack("ca") : "");
     write_saved_file(d, secrets);
 }
 

@@ -8,7 +8,8 @@
 
 #define PORTS "HAWSER_FIREWALL_PORTS"
 #define PROGRAM "/usr/lib/hawser/hafirewall"
-#define NOT_FOUND 127 /* the shell's status for a missing program */
+#define EXPORTER_PORT "9187" /* of monitoring.yml, which is deployed later, as a separate stack */
+#define NOT_FOUND 127        /* the shell's status for a missing program */
 
 bool
 firewall_is_on(void)
@@ -102,7 +103,7 @@ ports_by_node(const struct deployment *d, const json_t *stack)
 {
     const char *without_database = quoted_nodes(d, "database", "false");
     const char *witnesses = quoted_nodes(d, "witness", "true");
-    const char *ports = ports_of(d, stack, "database");
+    const char *ports = format("%s," EXPORTER_PORT, ports_of(d, stack, "database"));
 
     if (*without_database != '\0') {
         ports = format("{{if not (eq .Node.ID %s)}}%s{{end}}", without_database, ports);

@@ -120,6 +120,12 @@ step_there(const struct rotation *r)
         of_stack("rotation"));
 }
 
+static bool
+changes_ca(void)
+{
+    return same(request.name, "cluster") && !env_is_set("HA_TLS_DIR");
+}
+
 /* A step that is complete restarts nothing when it is deployed again. */
 static void
 deploy_step(const struct deployment *d, const struct rotation *r, int at)
@@ -139,6 +145,10 @@ deploy_step(const struct deployment *d, const struct rotation *r, int at)
     deploy_all(d);
     EACH_IN(name, d->gateways) {
         STEP(wait_updated, name, "running");
+    }
+    /* Step 2 has the same two CAs as step 1. */
+    if (changes_ca() && at != 2 && has_secret(d, of_stack("ca"))) {
+        STEP(renew_ca);
     }
 }
 
@@ -168,6 +178,9 @@ finish(const struct deployment *d, const struct rotation *r)
 {
     int at = step_there(r);
 
+    if (!r->is_begun && changes_ca()) {
+        STEP(announce_new_ca);
+    }
     if (!r->is_begun) { /* of two who begin at once, one fails here */
         STEP(create_record, "rotation", format("%s %s %s", request.name, r->from, r->to));
     }

@@ -81,8 +81,8 @@ set_back(const struct deployment *d)
     }
     if (*status_cluster(d->status) == '\0' && *request.saved_cluster == '\0') {
         TELL("warn the current settings and access rules cannot be read from the agents, so the "
-             "restored cluster will not have them. To keep them, use --from with a file that "
-             "`save` wrote");
+             "restored cluster gets those of the backup, if it has any. To use your saved ones "
+             "instead, use --from with a file that `save` wrote");
     }
     STEP(demand_consent,
          format("the stack %s already has data. The restore creates a new cluster in new volumes, "

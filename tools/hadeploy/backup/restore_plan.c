@@ -84,6 +84,7 @@ take_options(const struct deployment *d)
         "HA_RESTORE_CLUSTER",
         in_small_letters(text_or(
             request.cluster, text_or(request.saved_cluster, *request.from != '\0' ? "" : own))));
+    env_export("HA_RESTORE_SETTINGS", request.has_saved_settings ? "supplied" : "");
     env_export("HA_RESTORE_TIMELINE", request.timeline);
     env_export("HA_RESTORE_AS_OF",
                *request.as_of == '\0'

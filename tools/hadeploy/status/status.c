@@ -291,12 +291,14 @@ tell_status(const json_t *status)
 
     EACH_IN(path,
             split("cluster_id declaration.primary declaration.failover declaration.sync "
-                  "site.role restored restore.failure notice.code notice.command "
+                  "site.role restored restored_settings.text restore.failure "
+                  "notice.code notice.command "
                   "backups.job.kind backups.backup.last_good backups.drill.last_good "
                   "readiness.awaits_replay_of readiness.text verdict.commits "
                   "verdict.backup verdict.told")) {
         TELL("seen %s=%s", path, picture_text(status, path));
     }
+    TELL("seen has_hidden_details=%s", picture_bool(status, "has_hidden_details") ? "1" : "");
     TELL("seen changing=%s", changing(status));
     TELL("seen lagging=%s", status_lagging_database(status, request.force));
     TELL("seen is_checking_upgrade=%s", status_is_checking_upgrade(status) ? "1" : "");

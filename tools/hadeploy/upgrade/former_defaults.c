@@ -23,7 +23,7 @@ static const struct former {
     {"HA_FAILOVER_SLOTS", "requested", NULL,
         "Every logical replication slot survives a failover, so the standbys keep WAL for it too"},
     {"POSTGRESQL_QUERY_STATISTICS", "off", NULL,
-        "PostgreSQL loads pg_stat_statements, and logs slow statements with their text"},
+        "PostgreSQL loads pg_stat_statements, and logs slow statements without their text"},
     {"HA_BACKUP_KEEP", "2", "HA_BACKUP",
         "Backups are kept for 7 days, and at least 2 full backups, which can need more storage"},
 };
@@ -178,6 +178,10 @@ former_defaults_tell(const struct deployment *d)
                  "applies to the clients of a gateway, and every role logs in with the password "
                  "that PostgreSQL has. No setting keeps the old behaviour");
     }
+    list_add(&lines,
+             format("New roles must connect with TLS, when a rollback is no longer possible. The "
+                    "existing roles are exempt. To exempt a new one, use: %s",
+                    command_line("app alter NAME --no-tls")));
     list_add(&lines,
              format("ALTER SYSTEM SET is refused, " AT_RESTART ", because it changes only one "
                     "server. Existing values are kept. No setting keeps the old behaviour, so "
