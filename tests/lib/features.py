@@ -48,6 +48,7 @@ IN_CI = {
     "a repeated declaration": [
         "integration a_declaration_that_has_taken_effect_is_repeated_in_vain"],
     "the firewall": ["findings the_firewall_closes_only_hawsers_ports_and_only_to_strangers"],
+    "TLS by default": ["gateway clear_text_needs_an_exemption_at_every_port"],
     "the scrub": ["rejoin a_scrub_reads_the_disk_and_leaves_the_cache_alone"],
     "failover after a freeze": ["integration agent_frozen"],
     "failover from a hung server": ["integration postmaster_stopped"],

@@ -26,6 +26,7 @@ NO_GRANT_IS_DUE = b"""DO $$BEGIN
 """
 CHANGES = ("DELETE FROM orders", "SELECT nextval('orders_id_seq')", "INSERT INTO open VALUES (1)",
            "CREATE TABLE public.mine ()", "CREATE TEMP TABLE mine ()", "SELECT purge()",
+           "BEGIN; SAVEPOINT s; SELECT purge(); RELEASE s; COMMIT",
            "SELECT lo_from_bytea(0, 'x')", "ALTER ROLE shop_readonly RESET ALL",
            "ALTER ROLE shop_readonly PASSWORD 'x'", "SET hawser.reader_of = ''", "SET ROLE shop")
 COUNT = "SELECT count(*) FROM orders"
@@ -62,7 +63,8 @@ def a_read_only_login_reads_one_database_and_changes_nothing(run):
     check(url_of(node) == url, "the URL has changed")
     check(answer(node, url, COUNT, 'TABLE "a;b"."x TO shop_readonly;"',
                  "SELECT tenant FROM guarded",
-                 "SELECT rolconnlimit FROM pg_roles WHERE rolname = user") == "2\n1\nours\n10",
+                 "SELECT rolconnlimit FROM pg_roles WHERE rolname = user",
+                 "SELECT txid_current() > 0") == "2\n1\nours\n30\nt",
           "the login does not read what it should")
     check_reads_new_tables(node, url)
     check_reads_new_tables(node, url, "worker", "jobs")
@@ -122,3 +124,75 @@ def a_read_only_login_survives_load_restore_and_undo_and_stays_out_of_dumps(run)
         typed(node, f"hactl app {command} --force")
         check(answer(node, url, COUNT) == str(rows), f"after {command}")
         check_reads_new_tables(node, url)
+
+
+PROTECTED = """
+    SET ROLE shop;
+    CREATE TABLE notes (tenant text, year int) PARTITION BY LIST (year);
+    CREATE TABLE notes_1 PARTITION OF notes FOR VALUES IN (1) PARTITION BY LIST (tenant);
+    CREATE TABLE notes_1_all PARTITION OF notes_1 DEFAULT;
+    INSERT INTO notes VALUES ('ours', 1), ('theirs', 1);
+    ALTER TABLE notes ENABLE ROW LEVEL SECURITY;
+    CREATE POLICY ours ON notes USING (tenant = 'ours');
+    CREATE TABLE parent (tenant text); CREATE TABLE child () INHERITS (parent);
+    ALTER TABLE child ENABLE ROW LEVEL SECURITY;
+    CREATE VIEW recent AS TABLE notes; CREATE VIEW of_partition AS TABLE notes_1;
+    CREATE MATERIALIZED VIEW stored AS TABLE recent;
+    CREATE TABLE plain AS SELECT 1 AS n; CREATE VIEW of_plain AS TABLE plain;
+    CREATE VIEW invoked WITH (security_invoker) AS TABLE notes;
+    CREATE FUNCTION total() RETURNS bigint SECURITY DEFINER LANGUAGE sql
+        AS 'SELECT count(*) FROM public.notes_1'; ANALYZE notes"""
+
+
+@scenario
+def a_read_only_login_cannot_read_around_row_level_security(run):
+    """All of these objects are created after the login."""
+    node, = with_app(run)
+    url = url_of(node)
+    check(answer(node, url, "SELECT count(*) > 0 FROM pg_stats") == "t", "pg_stats is closed")
+    node.sql(PROTECTED, database="shop")
+    for text in ("TABLE notes_1", "TABLE notes_1_all", "COPY notes_1_all TO STDOUT", "TABLE parent",
+                 "TABLE recent", "TABLE of_partition", "TABLE stored", "TABLE pg_stats",
+                 "SELECT (SELECT min(tenant) FROM notes_1)",
+                 "SELECT query_to_xml('TABLE notes_1', true, true, '')"):
+        check(answer(node, url, text) is None, f"the login can run: {text}")
+    check(answer(node, url, "SELECT tenant FROM notes", "SELECT tenant FROM invoked",
+                 "TABLE of_plain", "SELECT total()") == "ours\nours\n1\n2", "too much is refused")
+    node.sql("ALTER ROLE shop_readonly BYPASSRLS")
+    check(answer(node, url, "SELECT count(*) FROM recent") == "2", "the owner cannot allow it")
+
+
+@scenario
+def what_the_owner_hides_from_the_read_only_login_stays_hidden(run):
+    node = run.backed_up(nodes=1).nodes[0]
+    node.sql("CREATE ROLE shop LOGIN", "CREATE DATABASE shop OWNER shop",
+             "REVOKE ALL ON DATABASE shop FROM PUBLIC")
+    node.sql("SET ROLE shop; CREATE TABLE posts AS SELECT 1 AS n; CREATE SCHEMA inner_;"
+             "CREATE TABLE \"Keys\" AS SELECT 2 AS n; CREATE TABLE inner_.t AS SELECT 3 AS n;"
+             "CREATE TABLE users AS SELECT 4 AS id, 5 AS hash", database="shop")
+    before_login = now(node)
+    url = url_of(node)
+    before_hiding = now(node)
+    node.sql('REVOKE SELECT ON "Keys", users FROM shop_readonly; GRANT SELECT (id) ON users TO '
+             "shop_readonly; REVOKE USAGE ON SCHEMA inner_ FROM shop_readonly", database="shop")
+    typed(node, "hactl app dump shop >own")
+    for command in ("url shop --read-only", "load shop own --force", "restore shop --undo --force",
+                    f"restore shop --time '{before_hiding}' --force",
+                    f"restore shop --time '{before_login}' --force",
+                    "alter shop --locale C --force"):
+        typed(node, f"hactl app {command}")
+        check(answer(node, url, "TABLE posts", "SELECT id FROM users") == "1\n4",
+              f"after {command}")
+        for text in 'TABLE "Keys"', "TABLE inner_.t", "SELECT hash FROM users":
+            check(answer(node, url, text) is None, f"after {command}, the login can run: {text}")
+    kept = node.sql("SELECT datname FROM pg_database WHERE datname ~ '^shop_'").split()
+    check(kept and not any(answer(node, url.replace("/shop?", f"/{name}?"), "SELECT 1")
+                           for name in kept), "a kept database is open")
+
+    node.sql("ALTER DEFAULT PRIVILEGES FOR ROLE shop REVOKE ALL ON TABLES FROM shop_readonly;"
+             "DROP TABLE posts", database="shop")
+    typed(node, "hactl app load shop own --force")
+    node.sql("SET ROLE shop; CREATE TABLE later AS SELECT 6 AS n", database="shop")
+    check(answer(node, url, "SELECT id FROM users") == "4"
+          and not answer(node, url, "TABLE posts") and not answer(node, url, "TABLE later"),
+          "new tables are open again")

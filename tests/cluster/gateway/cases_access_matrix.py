@@ -90,12 +90,12 @@ def wait_in(port, role, *how):
 
 
 def create_roles(lab, *roles):
-    lab.nodes[0].sql(";".join(f"CREATE ROLE {role} LOGIN PASSWORD '{PASSWORD}' IN ROLE customers"
-                              for role in roles))
+    lab.nodes[0].sql(";".join(f"CREATE ROLE {role} LOGIN PASSWORD '{PASSWORD}' "
+                              "IN ROLE customers, hawser_without_tls" for role in roles))
 
 
 def load_rules(lab, *rules):
-    lab.secret_file("rules", "\n".join([*RULES, *rules, ""]))
+    lab.secret_file("rules", "\n".join([*RULES, *rules, "host all all all scram-sha-256", ""]))
     lab.hactl("hba", "load", f"{lab.dir}/secrets/rules", check=True)
 
 

@@ -28,12 +28,13 @@ def start(lab, name):
     text = pages.blocks(name, "docs/guide/applications.md")[0][1]
     labs.write_private(f"{place}/settings", text)
     pathlib.Path(place, "database_password").write_text(APP, encoding="utf-8")
-    # The program gets only the variables and the file that `app add` provides.
+    # The program gets only the variables and the files that `app add` provides.
     printed = {"PGHOST": "pgpool", "PGPORT": str(gateways.PORT), "PGUSER": "app",
-               "PGDATABASE": "shop"}
+               "PGDATABASE": "shop", "PGSSLMODE": "require", "PGSSL": "require",
+               "NODE_EXTRA_CA_CERTS": "/run/secrets/database_ca"}
     program = subprocess.Popen(
         ["ip", "netns", "exec", f"{lab.prefix}-sw", "unshare", "--mount", "sh", "-c",
-         "mount -t tmpfs tmpfs /run && mkdir /run/secrets && cp database_password /run/secrets"
+         "mount -t tmpfs tmpfs /run && mkdir /run/secrets && cp database_* /run/secrets"
          ' && mount --bind names /etc/hosts && exec timeout 600 "$@"', "sh", *FRAMEWORKS[name],
          "settings", "SELECT host(inet_server_addr())"],
         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, cwd=place,
@@ -52,7 +53,7 @@ def the_guides_frameworks_reach_both_addresses_and_outlive_a_switchover(_run, la
     old, gateway, place = wait_settled(lab), lab.gateways[0], f"{lab.dir}/drivers"
     new = others(lab, old)[0]
     gateway.wait_right()
-    shutil.copy(lab.save_ca(), f"{place}/ca.crt")
+    shutil.copy(lab.save_ca(), f"{place}/database_ca")
     labs.write_private(f"{place}/names", f"127.0.0.1 localhost\n{gateway.ip} pgpool\n")
     programs = {}
     for name in FRAMEWORKS:

@@ -4,7 +4,6 @@ Each program of drivers/ keeps a connection and adds a row with a parameter ten 
 prints "ok ID SERVER" or "error TEXT", and connects again after an error.
 """
 import contextlib
-import glob
 import os
 import shutil
 import subprocess
@@ -16,6 +15,7 @@ from gatewaylab import SHARED, new_lab, others, share
 import gateways
 from gateways import APP, labs
 from harness import Missing, check
+import node_pg
 
 PROGRAMS = f"{os.path.dirname(os.path.abspath(__file__))}/drivers"
 PYTHON = "/usr/bin/python3"
@@ -25,18 +25,11 @@ ROUNDS = 12  # psycopg 3 and JDBC prepare a statement on the server when it has 
 
 
 def fetch_drivers(place):
-    """Debian's node-pg cannot be installed beside another maker's Node.js, so it is unpacked."""
     if not (shutil.which("node") and shutil.which("javac") and os.path.exists(JAR)) or labs.run(
             PYTHON, "-c", "import psycopg, psycopg2", check=False).returncode != 0:
         raise Missing("the drivers are not installed: dev/install-packages wide")
     os.mkdir(place)
-    download = ("apt-get", "download", "-o", "Acquire::Retries=3", "node-pg", "node-split2",
-                "node-xtend")
-    if labs.run(*download, cwd=place, check=False, timeout=300).returncode != 0:
-        labs.run("apt-get", "update", timeout=300)
-        labs.run(*download, cwd=place, timeout=300)
-    for package in glob.glob(f"{place}/*.deb"):
-        labs.run("dpkg-deb", "--extract", package, place)
+    node_pg.unpack(place)
     labs.run("javac", "-d", place, f"{PROGRAMS}/JdbcClient.java", timeout=300)
 
 

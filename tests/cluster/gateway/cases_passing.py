@@ -35,7 +35,8 @@ def shared(run):
         lab.start()
         primary = clusters.wait_settled(lab)
         primary.sql(f"CREATE ROLE app LOGIN PASSWORD $p${APP}$p$", "CREATE DATABASE app OWNER app",
-                    f"CREATE ROLE unlisted LOGIN PASSWORD $p${APP}$p$")
+                    f"CREATE ROLE unlisted LOGIN PASSWORD $p${APP}$p$",
+                    "GRANT hawser_without_tls TO app, unlisted")
         primary.sql(SCHEMA, user="app", database="app")
         wait_for("the standby", lambda: lab.nodes[0].sql("SELECT count(*) FROM talk",
                                                          database="app"))

@@ -176,6 +176,7 @@ def pgbouncer_has_verified_tls_on_both_sides(_run, lab):
     ca = f"{b.dir}/ca.crt"
     labs.write_private(ca, lab.primary().exec("cat", "/run/hawser/tls/ca.crt").stdout)
     behind = "SELECT 'tls ' || ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()"
+    lab.primary().sql("GRANT hawser_without_tls TO postgres")
     expect(once(b, behind, PGSSLMODE="disable"), "tls true")
     with restarted(b, HA_CLIENT_TLS="required"):
         for port in (PORT, READ_PORT):

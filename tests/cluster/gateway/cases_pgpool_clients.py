@@ -188,7 +188,7 @@ def every_role_logs_in_through_pgpool_until_it_is_locked(_run, lab):
 def kept_role(lab, name):
     """A role with a database of that name, whose connections Pgpool caches."""
     lab.nodes[0].sql(f"CREATE ROLE {name} LOGIN PASSWORD $p${gateways.APP}$p$",
-                     f"CREATE DATABASE {name} OWNER {name}")
+                     f"GRANT hawser_without_tls TO {name}", f"CREATE DATABASE {name} OWNER {name}")
     wait_replayed(lab)
     return name, gateways.APP
 
@@ -289,6 +289,7 @@ def the_roles_of_pool_passwd_log_in_through_pgpool_by_scram(_run, lab):
     listed = [SUPERUSER, ("list ed", "TEXT a:b\\c " + "z" * 113), ("fenced", "x")]
     for name, password in listed[1:] + [("unlisted", "y")]:
         primary.sql(f'CREATE ROLE "{name}" LOGIN PASSWORD $p${password}$p$')
+    primary.sql('GRANT hawser_without_tls TO postgres, "list ed", fenced, unlisted')
     lab.secret_file("users", "\ufeff# roles\r\n\n" + "".join(f"{n}:{p}\n" for n, p in listed))
     users = {"PGPOOL_USERS_FILE": f"{lab.dir}/secrets/users"}
     wait_replayed(lab)
@@ -532,7 +533,8 @@ def pgpool_takes_the_users_settings_and_lines(_run, lab):
 def a_login_that_fails_at_pgpool_names_its_cause(_run, lab):
     """Or the page on troubleshooting has Pgpool's words."""
     lab.nodes[0].sql("CREATE ROLE told LOGIN PASSWORD 'x'", "CREATE ROLE stale LOGIN PASSWORD 'x'",
-                     "CREATE ROLE locked PASSWORD 'x'", "CREATE ROLE listed LOGIN PASSWORD 'x'")
+                     "CREATE ROLE locked PASSWORD 'x'", "CREATE ROLE listed LOGIN PASSWORD 'x'",
+                     "GRANT hawser_without_tls TO stale, listed")
     wait_replayed(lab)
     g = gateway(lab, PGPOOL_USERS_FILE=users_file(lab, "stale", "stale:old\nlisted:x\n"))
     for login, database, cause in (

@@ -58,7 +58,7 @@ def create_database(lab, name):
 
 
 def create_application(lab, name):
-    lab.nodes[0].sql(f"CREATE ROLE {name} LOGIN PASSWORD 'one'")
+    lab.nodes[0].sql(f"CREATE ROLE {name} LOGIN PASSWORD 'one' IN ROLE hawser_without_tls")
     create_database(lab, name)
     return name, "one", name
 
@@ -118,7 +118,8 @@ LOCKS = [
     ("ALTER ROLE {r} VALID UNTIL '2001-01-01'", "ALTER ROLE {r} VALID UNTIL 'infinity'"),
     ("ALTER ROLE {r} CONNECTION LIMIT 0", "ALTER ROLE {r} CONNECTION LIMIT -1"),
     ("ALTER ROLE {r} RENAME TO {r}_old", "ALTER ROLE {r}_old RENAME TO {r}"),
-    ("DROP ROLE {r}", "CREATE ROLE {r} LOGIN PASSWORD 'one' IN ROLE {d}_users"),
+    ("DROP ROLE {r}",
+     "CREATE ROLE {r} LOGIN PASSWORD 'one' IN ROLE {d}_users, hawser_without_tls"),
     ("REVOKE {d}_users FROM {r}", "GRANT {d}_users TO {r}"),
     ("REVOKE CONNECT ON DATABASE {d} FROM {d}_users", "GRANT CONNECT ON DATABASE {d} TO {d}_users"),
     ("ALTER DATABASE {d} ALLOW_CONNECTIONS false", "ALTER DATABASE {d} ALLOW_CONNECTIONS true"),
@@ -132,8 +133,8 @@ def create_guarded(lab, database, roles):
     create_database(lab, database)
     lab.nodes[0].sql(f"CREATE ROLE {database}_users; REVOKE ALL ON DATABASE {database} FROM PUBLIC;"
                      f"GRANT CONNECT ON DATABASE {database} TO {database}_users",
-                     *(f"CREATE ROLE {r} LOGIN PASSWORD 'one' IN ROLE {database}_users"
-                       for r in roles))
+                     *(f"CREATE ROLE {r} LOGIN PASSWORD 'one' IN ROLE {database}_users, "
+                       "hawser_without_tls" for r in roles))
 
 
 def compare_sequence(lab, seed, n_changes):
@@ -318,7 +319,8 @@ def libpq_logs_in_at_pgpool_with_any_password_and_binds_the_channel(_run, lab):
     g = gateway(lab)
     for name, password in (("squared", "100m\u00b2 5\u00b5s"), ("n" * 70, "y" * 900),
                            ("\u00f1 a:b'c\\d,=", "\U0001f418\u00b2")):
-        lab.nodes[0].sql(f'CREATE ROLE "{name}" LOGIN PASSWORD $p${password}$p$')
+        lab.nodes[0].sql(f'CREATE ROLE "{name}" LOGIN PASSWORD $p${password}$p$ '
+                         "IN ROLE hawser_without_tls")
         for options in ({"sslmode": "disable"}, {"channel_binding": "require"},
                         {"sslmode": "require", "channel_binding": "disable"}):
             said = ask(g, "SELECT current_user", (name, password), **options)
@@ -365,7 +367,8 @@ def pool_hba_and_pool_passwd_hold_beside_scram_for_all(_run, lab):
     wanted = {"copied": [True, True], "barred": [False, False], "no_tls": [False, False],
               "by_tls": [False, True], "here": [True, True], "elsewhere": [False, False]}
     with superuser(lab.nodes[0]) as admin:
-        admin.value("".join(f"CREATE ROLE {r} LOGIN PASSWORD 'one';" for r in wanted))
+        admin.value("".join(f"CREATE ROLE {r} LOGIN PASSWORD 'one' IN ROLE hawser_without_tls;"
+                            for r in wanted))
         wait_replayed(admin)
     g = gateway(lab, PGPOOL_USERS_FILE=users_file(lab, "copied", "copied:one\n"),
                 PGPOOL_HBA="host all barred all reject|hostssl all no_tls all reject|"
@@ -385,7 +388,8 @@ def other_methods_of_the_server_get_a_password_only_inside_tls(_run, lab):
     g = gateway(lab)
     create_database(lab, "methods")
     lab.nodes[0].sql("SET password_encryption = md5; CREATE ROLE by_md5 LOGIN PASSWORD 'one';"
-                     "CREATE ROLE by_password LOGIN PASSWORD 'one'")
+                     "CREATE ROLE by_password LOGIN PASSWORD 'one';"
+                     "GRANT hawser_without_tls TO by_md5, by_password")
     for method in ("md5", "password"):
         login = f"by_{method}", "one", "methods"
         lab.hactl("hba", "add", f"host methods by_{method} all {method}", check=True)

@@ -26,7 +26,7 @@ STATES = {
 
 def start_all(lab):
     start(lab)
-    lab.nodes[0].sql("CREATE ROLE holder LOGIN PASSWORD 'one'")
+    lab.nodes[0].sql("CREATE ROLE holder LOGIN PASSWORD 'one' IN ROLE hawser_without_tls")
     lab.start_gateways()
 
 

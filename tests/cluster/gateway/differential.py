@@ -122,6 +122,7 @@ class Comparison:
                          "ALTER ROLE strict SET default_transaction_isolation = serializable",
                          f"CREATE ROLE warned LOGIN PASSWORD $p${APP}$p$",
                          "ALTER ROLE warned SET default_text_search_config = nowhere",
+                         "GRANT hawser_without_tls TO app, strict, warned",
                          "CREATE ROLE tenant_a ROLE app", f"CREATE DATABASE {DATABASE} OWNER app")
         self.primary.sql(pathlib.Path(__file__).with_name("corpus.sql").read_text(), user="app",
                          database=DATABASE)

@@ -177,7 +177,8 @@ def debians_own_files_load(run):
     with open(f"{etc}/pg_hba.conf", encoding="utf-8") as f:
         rules = [line.split() for line in f if line.strip() and line[0] != "#"]
     got = [entry["value"].split() for entry in json.loads(run.hactl("hba", "--json"))]
-    check(len(rules) > 3 and got == rules, f"declared are {got}")
+    check(len(rules) > 3 and got == [*rules, "host all all all reject".split()],
+          f"declared are {got}")
     run.hactl("hba", "load", put(run, "none", "\n"))
 
 

@@ -83,7 +83,7 @@ def a_rule_that_is_added_after_an_import_admits_its_client(run):
     wait_for("only that role to get in",
              lambda: {line.split()[0] for _, line in logins(node, 5432)} == {"app"}, 10)
     ipv4 = f"host all {lab.user} all scram-sha-256\nhost all all 0.0.0.0/0 reject\n"
-    has_all(run.hactl("hba", "load", "-", input=ipv4), "warning: IPv6 clients")
+    has_all(run.hactl("hba", "load", "-", input=ipv4), "added at the end: host all all all")
     said = run.hactl("hba", "load", "-", input=f"{ipv4}host all all ::/0 reject\nlocal a b peer\n")
-    check("warning" not in said, said)
+    check("added at the end: host" not in said, said)
     has_all(run.hactl("hba", "add", "host all kim all md5"), "hactl hba insert 2 ")

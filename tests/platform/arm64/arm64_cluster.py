@@ -35,7 +35,7 @@ def start_cluster(run):
     lab.start()
     primary = lab.wait_healthy()
     run.note(primary.sql("SELECT version()"))
-    primary.sql(f"CREATE ROLE app LOGIN PASSWORD $p${gateways.APP}$p$")
+    primary.sql(f"CREATE ROLE app LOGIN PASSWORD $p${gateways.APP}$p$ IN ROLE hawser_without_tls")
     lab.start_gateways()
     clusters.wait_settled(lab)
     return lab

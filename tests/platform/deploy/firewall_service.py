@@ -41,7 +41,7 @@ def the_firewall_starts_first_and_knows_each_port_and_node():
         witness = swarm.state["nodes"][2]["ID"]
         check(list(swarm.history[0]) == ["firewall"], f"first come {list(swarm.history[0])}")
         check(firewall_list(swarm, "PORTS") ==
-              f'{{{{if not (eq .Node.ID "{witness}")}}}}5432,7421,8008,8432{{{{end}}}},'
+              f'{{{{if not (eq .Node.ID "{witness}")}}}}5432,7421,8008,8432,9187{{{{end}}}},'
               f'{{{{if eq .Node.ID "{witness}"}}}}7421,8008{{{{end}}}},9999',
               firewall_list(swarm, "PORTS"))
         check(firewall_list(swarm, "NODES") == "192.0.2.11,192.0.2.12,192.0.2.13,198.51.100.11",

@@ -125,7 +125,8 @@ def add_application(lab, reader):
     check(tasks(first, "pgpool") == gateways, "a repetition restarts the gateways")
     refused(reader, "deploy/hawser app add postgres", "was not created by app add")
     refused(reader, "deploy/hawser app add 'a\"; DROP ROLE shop; --'", "invalid name")
-    during_add = errors_during(app, lambda: reader.shell("deploy/hawser app add Select.2"))
+    during_add = errors_during(app, lambda: reader.shell(
+        "deploy/hawser app add Select.2 --no-tls"))
     check(tasks(first, "database") == databases, "a database has restarted")
     check(NO_RESTARTS in reader.shell("deploy/hawser check"), "a deployment undoes it")
     during_switchovers = [errors_during(app, lambda node=node: reader.shell(
@@ -155,7 +156,7 @@ def errors_during(app, act):
 
 
 def check_logins(lab, reader):
-    """Without TLS, as many drivers have it; and not into another application's database."""
+    """Without TLS, as its exemption allows; and not into another application's database."""
     node = next(n for n in lab.nodes if n.docker("ps", "-qf", "name=hawser_pgpool").stdout)
     password = reader.shell("deploy/hawser app password Select.2 2>/dev/null").strip()
     for database, is_admitted in ("Select.2", True), ("shop", False):

@@ -72,7 +72,7 @@ def logs_in(lab, password):
     node = next(node for node in lab.nodes if shop.containers(node, "hawser_pgpool"))
     return not node.docker(
         "exec", "-e", f"PGPASSWORD={password}", shop.containers(node, "hawser_database")[0],
-        "psql", "-w", "host=pgpool user=notes sslmode=disable", "-c", "SELECT",
+        "psql", "-w", "host=pgpool user=notes sslmode=require", "-c", "SELECT",
         check=False).returncode
 
 

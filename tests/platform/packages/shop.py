@@ -61,12 +61,12 @@ def wait_whole(reader, n_gateways):
 
 
 class Shop:
-    def __init__(self, reader, printed, node, command=PYTHON):
+    def __init__(self, reader, printed, node, command=PYTHON, mounts=()):
         self.reader, self.node, self.name = reader, node, f"shop{os.urandom(3).hex()}"
         ca, stack = f"{reader.dir}/ca.crt", yaml.safe_load(printed)
         reader.shell(f"[ -s {ca} ] || {hour.IN_DATABASE}hactl ca >{ca}")
         stack["services"]["shop"] |= {
-            "image": IMAGE, "command": command, "volumes": [*MOUNTS, f"{ca}:/ca.crt:ro"],
+            "image": IMAGE, "command": command, "volumes": [*MOUNTS, *mounts, f"{ca}:/ca.crt:ro"],
             "stop_signal": "KILL",
             "deploy": {"endpoint_mode": "dnsrr",
                        "placement": {"constraints": [f"node.hostname == {node.name}"]}}}

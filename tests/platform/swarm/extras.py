@@ -29,7 +29,8 @@ FILES = {
     "postgresql.conf": CONF, "pg_hba.conf": HBA, "pg_ident.conf": "staff lena lena\n",
     "pgpool-users": f"# ours\nnode:{NODE_PASSWORD}\n",
     "initdb/10.sql": "CREATE TABLE steps (n serial, what text); CREATE ROLE intern LOGIN;"
-                     f"CREATE ROLE node LOGIN PASSWORD $${NODE_PASSWORD}$$;",
+                     f"CREATE ROLE node LOGIN PASSWORD $${NODE_PASSWORD}$$ "
+                     "IN ROLE hawser_without_tls;",
     "initdb/20_sourced.sh": SOURCED, "initdb/30_executed.sh": EXECUTED,
     "initdb/40.sql.gz": gzip.compress(b"INSERT INTO steps (what) VALUES ('gz');", mtime=0)}
 SECRETS = {"reporter": ROLE_PASSWORD, "shop_pass": SHOP_PASSWORD, "backup_key": BACKUP_KEY}

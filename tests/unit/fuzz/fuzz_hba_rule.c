@@ -29,7 +29,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     }
     REQUIRE(hba_rule_place(rules, line) <= n, "the place is among the rules");
     REQUIRE(hba_rule_hidden_by(rules, n, line) <= n, "the rule in the way exists");
-    (void)hba_rule_unmatched(rules);
+    (void)hba_rule_admits_any(rules);
     json_decref(rules);
     free(text);
     return 0;

@@ -90,9 +90,8 @@ the_default_is_left_only_to_clients_that_no_rule_matches(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof ROWS / sizeof ROWS[0]; i++) {
         json_t *rules = rules_of(ROWS[i][0]);
-        const char *who = hba_rule_unmatched(rules);
 
-        assert_string_equal(who != NULL ? who : "", ROWS[i][1]);
+        assert_int_equal(hba_rule_is_reached(rules, END), ROWS[i][1][0] != '\0');
         json_decref(rules);
     }
 }
