@@ -666,8 +666,9 @@ remove a machine or data.
 
 	To change the cluster's `pg\_hba.conf` rules, run `hactl hba add LINE`, `hactl hba insert
 	N LINE` or `hactl hba remove N`, where N is a line number. To replace all rules with those
-	in a file, run `hactl hba load FILE`. PostgreSQL checks each change first. If a line is
-	invalid, the change is refused, and the error gives the line's number.
+	in a file, run `hactl hba load FILE`. As in PostgreSQL, clients that match no rule of that
+	file are then rejected. PostgreSQL checks each change first. If a line is invalid, the
+	change is refused, and the error gives the line's number.
 
 	*--dry-run*
 		Check and show the change, but do not apply it.
@@ -955,7 +956,9 @@ remove a machine or data.
 	the same URL.
 
 	The `hactl app alter NAME` command changes the locale of an application's database (with
-	\`*--locale*`), or creates extensions in it (with `*--extension*`).
+	\`*--locale*`), or creates extensions in it (with `*--extension*`). With `*--no-tls*`, it
+	lets the role NAME connect without TLS, and `*--tls*` removes that exemption. These two
+	options work for any role.
 
 	The `hactl app remove NAME` command disconnects an application and prevents its role from
 	logging in again. The application's data is kept, unless you add `*--drop-data*`.
@@ -988,7 +991,7 @@ remove a machine or data.
 
 	*--connection-limit* N
 		For `app add`: the maximum number of connections of a new role (default: no limit). For
-		\`app url`: that of the read-only login (default: 10).
+		\`app url`: that of the read-only login (default: 30).
 
 	*--read-only*
 		For `app url`: create the read-only login, if it does not exist yet.
@@ -1003,6 +1006,12 @@ remove a machine or data.
 	*--owner* ROLE
 		For `app load`: the role that gets the objects whose owner cannot be kept (default: the
 		application's role).
+
+	*--no-tls*
+		For `app add` and `app alter`: let the role connect without TLS.
+
+	*--tls*
+		For `app alter`: require TLS from the role again.
 
 	*--drop-data*
 		For `app remove`: also drop the database and its role.
