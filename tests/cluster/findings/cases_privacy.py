@@ -104,6 +104,6 @@ def a_rule_that_a_gateway_defeats_is_refused_or_reported(run):
     def mark(finding):
         check("host all pat 203.0.113.0/24 reject" in finding["text"], finding)
         lab.secret_file("rules", "host all pat 203.0.113.0/24 reject # direct only\n")
-        lab.hactl("reload", check=True)
+        lab.hactl("reload", "--role", "any", check=True)
     lab.wait_primary()
     follow(lab, "rule_bypassed", mark)
