@@ -210,6 +210,12 @@ copy_field(const struct line *line, unsigned field, char *out, size_t size)
     }
 }
 
+static bool
+is_direct_only(const struct line *line)
+{
+    return strstr(line->comment, ACCESS_DIRECT_COMMENT) != NULL;
+}
+
 bool
 access_lines_next_rule(const char **at, unsigned *n_lines, struct access_rule *out)
 {
@@ -234,7 +240,7 @@ access_lines_next_rule(const char **at, unsigned *n_lines, struct access_rule *o
 
         copy_field(&line, 4 + has_mask, out->method, sizeof out->method);
         out->mask[has_mask ? strlen(out->mask) : 0] = '\0';
-        out->is_direct_only = strstr(line.comment, ACCESS_DIRECT_COMMENT) != NULL;
+        out->is_direct_only = is_direct_only(&line);
         return true;
     }
     return false;
@@ -273,7 +279,11 @@ access_lines_read(
         for (n_written++; n_written < number; n_written++) {
             pg_text_add(out, "\n");
         }
-        pg_text_add(out, "%.*s\n", (int)(line.comment - line.text), line.text);
+        pg_text_add(out,
+                    "%.*s%s\n",
+                    (int)(line.comment - line.text),
+                    line.text,
+                    is_direct_only(&line) ? "# " ACCESS_DIRECT_COMMENT : "");
     }
     if (faults.code != HA_OK) {
         *err = faults;

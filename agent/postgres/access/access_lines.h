@@ -23,8 +23,9 @@
 enum access_kind { ACCESS_HBA = 0, ACCESS_IDENT, ACCESS_KIND_COUNT };
 
 /*
- * Adds the lines of `text` to `out` as PostgreSQL `major` gets them: without comments, and with
- * continued lines joined. Every line keeps its number. Nothing is added if all are comments.
+ * Adds the lines of `text` to `out` as PostgreSQL `major` gets them: without comments other than
+ * ACCESS_DIRECT_COMMENT, and with continued lines joined. Every line keeps its number. Nothing is
+ * added if all are comments.
  * HA_EINVAL with "line N: ..." for each wrong line, which it never quotes; `out` has the others.
  */
 int access_lines_read(enum access_kind kind,

@@ -49,7 +49,7 @@ int pg_access_judge_addresses(const struct document *before,
                               const char *gateways,
                               struct err *err) HA_MUST_CHECK;
 
-/* The operator's lines of pg_hba.conf that are in force, with their comments. */
+/* The operator's lines of pg_hba.conf that are in force, as access_lines_read() gives. */
 const char *pg_access_rules(const struct postgres *pg);
 
 /* True when the document's lines of pg_hba.conf are in force. */
