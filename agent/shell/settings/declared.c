@@ -35,7 +35,7 @@ check_scope(const struct document_entry *entry, struct err *err)
 
 /* --- access --- */
 
-/* Of the change that PostgreSQL is judging. A line that it cannot read is the first thing to fix. */
+/* Of the change that PostgreSQL is judging. An unreadable line is reported before this. */
 static struct err bypass;
 
 /* To be freed. A gateway may run on any member, and one in a container on this machine connects

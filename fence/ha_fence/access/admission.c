@@ -30,6 +30,7 @@
 
 #include "fence/gateway_login.h"
 #include "fence/ha_fence/access/clear_text.h"
+#include "fence/ha_fence/access/gateway_role.h"
 #include "trust/secrets/pooler_login.h"
 
 static ClientAuthentication_hook_type prev_authentication = NULL;
@@ -39,12 +40,6 @@ static char *asked_login = NULL;
 /* The postmaster's memory, with the parsed rules. Only the sessions of a gateway's role keep it. */
 static MemoryContext rules_context = NULL;
 static TimestampTz rules_loaded_at = 0;
-
-bool
-fence_is_gateway_role(const char *name)
-{
-    return name != NULL && strncmp(name, POOLER_GROUP "_", strlen(POOLER_GROUP "_")) == 0;
-}
 
 /* The rule that this connection would match with that role. */
 static const HbaLine *

@@ -13,9 +13,6 @@ void fence_init_admission(void);
  * second attempt must fail for the same reason as the first. */
 void fence_init_tls_check(void);
 
-/* Whether gateways log in as that role. The name may be NULL. */
-bool fence_is_gateway_role(const char *name);
-
 /* This session only looks up a verifier for Pgpool-II. */
 bool fence_is_gateway_lookup(void);
 

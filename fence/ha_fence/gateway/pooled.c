@@ -27,7 +27,7 @@
 #include "utils/acl.h"
 #include "utils/syscache.h"
 
-#include "fence/ha_fence/access/admission.h"
+#include "fence/ha_fence/access/gateway_role.h"
 #include "fence/pooled_mark.h"
 
 #define LOOK_US 10000

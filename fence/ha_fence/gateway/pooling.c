@@ -18,7 +18,7 @@
 #include "tcop/utility.h"
 #include "utils/guc.h"
 
-#include "fence/ha_fence/access/admission.h"
+#include "fence/ha_fence/access/gateway_role.h"
 #include "fence/ha_fence/gateway/described.h"
 #include "fence/ha_fence/gateway/kept_settings.h"
 #include "fence/pooled_mark.h"

@@ -34,7 +34,7 @@
 #include "utils/wait_event.h"
 #endif
 
-#include "fence/ha_fence/access/admission.h"
+#include "fence/ha_fence/access/gateway_role.h"
 #include "fence/ha_fence/access/replicator.h"
 #include "fence/ha_fence/ha_fence.h"
 #include "fence/ha_fence/standby/asker.h"

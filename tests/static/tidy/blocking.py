@@ -21,6 +21,7 @@ AUDIT = {
         events/hook_files.c scandir
         postgres/access/access_judge.c pg_file_remove_tree pg_judge_run
         postgres/access/pg_access.c pg_file_remove_tree pg_file_write
+        postgres/access/pg_carried.c pg_file_write
         postgres/backup/pg_archive_marks.c fsync
         postgres/backup/pg_archiver.c opendir
         postgres/process/pg_child.c getgrouplist getpwuid

@@ -99,7 +99,7 @@ OWNERS = {
                   "fence/ha_fence/access/members.c", "tests/"],
     r"jansson\.h": ["agent/audit/", "agent/events/", "agent/api/", "tools/", "tests/",
                     "agent/postgres/bootstrap/pg_diverged.h", "agent/postgres/activity/",
-                    "agent/postgres/catalog/pg_collation.c"],
+                    "agent/postgres/catalog/pg_collation.c", "agent/postgres/access/pg_carried.c"],
     r"curl/": ["base/system/url.c", "tools/client/"],
     r"libsmartcols\.h": ["tools/hactl/output/table.c"],
     r"yaml\.h": ["tools/hactl/output/yaml_text.c"],
