@@ -81,7 +81,7 @@ def follow(lab, reader):
             try:
                 labs.wait_for("tcpdump", lambda: "listening on" in read(log.name))
                 applications = start_applications(lab, reader, printed)
-                reader.shell(f"curl -s http://{lab.nodes[1].ip}:8008/{CONTROL}")
+                lab.nodes[0].exec("bash", "-c", f"echo {CONTROL} >/dev/udp/{lab.nodes[1].ip}/9")
                 work(lab, reader, applications)
             finally:
                 tcpdump.terminate()
