@@ -45,6 +45,19 @@ def a_load_waits_for_a_slow_standby_and_not_for_a_stuck_one(run):
 
 
 @scenario
+def a_load_does_not_wait_again_and_again_for_a_standby_that_stays_behind(run):
+    n1, _, n3 = with_dump(run, TABLES)
+    run.hactl("tags", "set", n3.name, "delay=1s")
+    wait_for("the delay", lambda: n3.sql("SHOW recovery_min_apply_delay") == "1s")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        load = pool.submit(typed, n1, "timeout 300 hactl app load shop dump")
+        while not load.done():
+            n1.sql("SELECT pg_logical_emit_message(true, 'busy', repeat('x', 30000))")
+        load.result()
+    check(as_shop(n1, "SELECT count(*) FROM t300") == "0", "the last table is missing")
+
+
+@scenario
 def an_interrupted_finish_leaves_nothing_to_switch_back_to(run):
     n1, n2, _ = with_dump(run, TABLES)
     typed(n1, "hactl app load shop dump")
