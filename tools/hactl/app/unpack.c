@@ -15,21 +15,22 @@
 
 #define NOBODY 65534
 #define MAGIC_MAX 7
+#define TAR_MAGIC_AT 257
 #define TOO_NEW "unsupported version" /* pg_restore's words */
 #define BY_HAND ", and give the result to this command, as a file or with - through a pipe"
 
 static const struct form {
     const char *magic;
-    const char *argv[5];
+    const char *argv[6];
     const char *refusal;
 } FORMS[] = {
     /* clang-format off */
     {"\x1f\x8b", {"gzip", "-d"}, NULL},
+    {"PK\x03\x04", {"gzip", "-d"}, NULL}, /* it fails if the ZIP file has a second file */
     {"PGDMP", {"pg_restore", "--file=-", "--create", "--format=custom"}, NULL},
     {"toc.dat", {"pg_restore", "--file=-", "--create", "--format=tar"}, NULL},
     {"--\r-", {NULL}, "has lines that end with only a carriage return (CR)."
                       " Use the unmodified output of pg_dump"},
-    {"PK\x03\x04", {NULL}, "is a ZIP file; unpack it with unzip" BY_HAND},
     {"BZh", {NULL}, "is compressed; unpack it with bzip2 -d" BY_HAND},
     {"\3757zXZ", {NULL}, "is compressed; unpack it with xz -d" BY_HAND},
     {"\x28\xb5\x2f\xfd", {NULL}, "is compressed; unpack it with zstd -d" BY_HAND},
@@ -37,8 +38,12 @@ static const struct form {
     /* clang-format on */
 };
 
-/* Of Windows, or of docker exec -t. */
-static const struct form CRLF = {"", {"sed", "s/\r$//"}, NULL};
+/* Of Windows, or of docker exec -t. After a line without one, a CR belongs to the text. */
+static const struct form CRLF = {
+    "", {"sed", "-e", "/\r$/!{:rest;n;b rest", "-e", "};s/\r$//"}, NULL};
+
+/* Its standard error lists the files. macOS adds one that begins with "._" to each. */
+static const struct form TAR = {"", {"tar", "--exclude=._*", "-xvO"}, NULL};
 
 /* At least the longest magic, and the first line unless that is very long. */
 struct head {
@@ -63,6 +68,9 @@ read_form(int fd, struct head *head)
             return &FORMS[i];
         }
     }
+    if (memcmp(head->bytes + TAR_MAGIC_AT, "ustar", 5) == 0 && strlen(head->bytes) < TAR_MAGIC_AT) {
+        return &TAR;
+    }
     const char *end = strchr(head->bytes, '\n');
 
     return end != NULL && end > head->bytes && end[-1] == '\r' ? &CRLF : NULL;
@@ -70,7 +78,7 @@ read_form(int fd, struct head *head)
 
 /* Returns its output, which follows `head`: that gives a pipe back what was read of it. */
 static int
-start(struct unpack *u, int take_fd, const char *const *argv, const struct head *head)
+start(struct unpack *u, int take_fd, const char *const *argv, const struct head *head, int errors)
 {
     static char *const NO_VARIABLES[] = {NULL};
     int ends[2];
@@ -81,7 +89,7 @@ start(struct unpack *u, int take_fd, const char *const *argv, const struct head 
                                                     .env = NO_VARIABLES,
                                                     .input = take_fd,
                                                     .out = ends[1],
-                                                    .errors = u->complaints,
+                                                    .errors = errors,
                                                     .uid = NOBODY,
                                                     .gid = NOBODY,
                                                     .death_signal = SIGKILL});
@@ -100,17 +108,16 @@ unpack_begin(struct unpack *u, int take_fd, const char *pg_restore, struct err *
     struct err why;
     int fd = take_fd;
 
-    *u = (struct unpack){.complaints = memfd_create("complaints", MFD_CLOEXEC)};
+    *u = (struct unpack){.complaints = memfd_create("complaints", MFD_CLOEXEC),
+                         .listing = memfd_create("listing", MFD_CLOEXEC)};
     while ((form = read_form(fd, &head)) != NULL && form->refusal == NULL &&
            u->n < UNPACK_PROCESSES_MAX) {
-        const char *program = strcmp(form->argv[0], "pg_restore") == 0 ? pg_restore : form->argv[0];
+        struct form command = *form;
 
-        fd = start(u, fd, (const char *const[]){"cat", NULL}, &head);
-        fd =
-            start(u,
-                  fd,
-                  (const char *const[]){program, form->argv[1], form->argv[2], form->argv[3], NULL},
-                  &(struct head){0});
+        command.argv[0] = strcmp(form->argv[0], "pg_restore") == 0 ? pg_restore : form->argv[0];
+        fd = start(u, fd, (const char *const[]){"cat", NULL}, &head, u->complaints);
+        fd = start(
+            u, fd, command.argv, &(struct head){0}, form == &TAR ? u->listing : u->complaints);
     }
     if (head.len == 0 || (form != NULL && form->refusal != NULL)) {
         (void)err_set(err,
@@ -132,6 +139,33 @@ unpack_begin(struct unpack *u, int take_fd, const char *pg_restore, struct err *
     }
     while (head.len > 0) {
         (void)ungetc((unsigned char)head.bytes[--head.len], u->sql); /* glibc takes any number */
+    }
+}
+
+/* tar has joined all files into one. */
+static void
+refuse_several_files(const struct unpack *u, struct err *err)
+{
+    char listing[4096] = "";
+    char *files[2];
+    size_t n = 0;
+
+    if (pread(u->listing, listing, sizeof listing - 1, 0) <= 0) {
+        return;
+    }
+    for (char *rest = listing, *line; n < 2 && (line = strsep(&rest, "\n")) != NULL;) {
+        if (*line != '\0' && line[strlen(line) - 1] != '/' && !text_begins(line, "tar: ")) {
+            text_make_printable(line);
+            files[n++] = line;
+        }
+    }
+    if (n == 2) {
+        (void)err_set(err,
+                      HA_EINVAL,
+                      "the archive has more than one file, such as %.80s and %.80s. Unpack it, and "
+                      "load the dump. To convert a directory-format dump, use pg_restore --file",
+                      files[0],
+                      files[1]);
     }
 }
 
@@ -168,5 +202,7 @@ unpack_end(struct unpack *u, struct err *err)
                 : "truncated or damaged, which can happen if it was created with docker exec -t",
             line);
     }
+    refuse_several_files(u, err);
+    (void)close(u->listing);
     (void)close(u->complaints);
 }

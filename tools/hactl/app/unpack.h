@@ -16,6 +16,7 @@
 struct unpack {
     FILE *sql;
     int complaints; /* a file with the programs' standard error */
+    int listing;    /* a file with the names in a tar archive */
     pid_t pids[UNPACK_PROCESSES_MAX];
     size_t n;
 };
