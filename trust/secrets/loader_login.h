@@ -8,5 +8,6 @@
 #define HA_TRUST_LOADER_LOGIN_H
 
 #define LOADER_GROUP "hawser_loader"
+#define LOADER_PREFIX "hawser_loading_" /* of the names of those roles and databases */
 
 #endif

@@ -4,6 +4,9 @@
  * PostgreSQL looks the name up, waits for the lock on that database, and then fails if the database
  * has been renamed. So the login takes the same lock earlier, and looks the name up again until it
  * has the lock on the database that now has the name. PostgreSQL then finds that one.
+ *
+ * While `hactl app` fills a database, only its loader and superusers can enter it. Grants cannot
+ * ensure that, because the dump sets the grants that the database is to have afterwards.
  */
 #include "fence/ha_fence/access/databases.h"
 
@@ -15,10 +18,14 @@
 #include "catalog/indexing.h"
 #include "catalog/pg_database.h"
 #include "libpq/auth.h"
+#include "miscadmin.h"
 #include "replication/walsender.h"
 #include "storage/lmgr.h"
+#include "utils/acl.h"
 #include "utils/fmgroids.h"
 #include "utils/relcache.h"
+
+#include "trust/secrets/loader_login.h"
 
 static ClientAuthentication_hook_type prev_authentication = NULL;
 
@@ -65,12 +72,26 @@ lock_database_by_name(const char *name)
 }
 
 static void
+refuse_unless_loader(const Port *port)
+{
+    if (strncmp(port->database_name, LOADER_PREFIX, strlen(LOADER_PREFIX)) == 0 &&
+        strcmp(port->database_name, port->user_name) != 0 &&
+        !superuser_arg(get_role_oid(port->user_name, true))) {
+        ereport(FATAL,
+                (errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+                 errmsg("permission denied for database \"%s\"", port->database_name),
+                 errdetail("Hawser is still loading this database, or is about to drop it.")));
+    }
+}
+
+static void
 databases_authentication(Port *port, int status)
 {
     if (prev_authentication != NULL) {
         prev_authentication(port, status);
     }
     if (status == STATUS_OK && !am_walsender) {
+        refuse_unless_loader(port);
         lock_database_by_name(port->database_name);
     }
 }
