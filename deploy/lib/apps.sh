@@ -223,7 +223,8 @@ dump_app() {
 load_app() {
     need_session
     dump_file=${option[file]} run_in_session app load "$1" - ${option[force]:+--force} \
-        ${option[allow_errors]:+--allow-errors} ${option[owner]:+--owner "${option[owner]}"} >&3
+        ${option[allow_errors]:+--allow-errors} ${option[owner]:+--owner "${option[owner]}"} \
+        ${option[database]:+--database "${option[database]}"} >&3
 }
 
 # This comes before the swap, because app restore may turn to the Docker of a worker, which knows no services.

@@ -91,7 +91,7 @@ declare -A OPTIONS=(
     ['app list']=--env
     ['app psql']=--env
     ['app dump']=--env
-    ['app load']='--allow-errors --owner --force --env'
+    ['app load']='--allow-errors --owner --database --force --env'
     ['app restore']='--time --latest --lsn --undo --finish --allow-errors --force --env'
     ['app alter']='--locale --extension --no-tls --tls --dry-run --allow-errors --force --env'
     ['app password']='--new --force --env'
@@ -193,6 +193,7 @@ declare -A VALUE_OF=(
     [--firewall]='on|off'
     [--registry]=PREFIX
     [--allow-errors]=''
+    [--database]=NAME
     [--owner]=ROLE
     [--new]=''
     [--read-only]=''
@@ -240,6 +241,7 @@ declare -A FIELD_OF=(
     [--firewall]=firewall
     [--registry]=registry
     [--allow-errors]=allow_errors
+    [--database]=database
     [--owner]=owner
     [--new]=new
     [--read-only]=read_only
@@ -292,6 +294,7 @@ FIELDS=(
     firewall
     registry
     allow_errors
+    database
     owner
     new
     read_only

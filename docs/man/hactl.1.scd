@@ -936,7 +936,8 @@ remove a machine or data.
 	The `hactl app load NAME FILE` command replaces the contents of the database NAME with a
 	\`pg\_dump` file from another server. To read the dump from standard input, use `-` as the
 	file name. The dump is loaded into a new database first, which then takes the place of the
-	live one. Owners and grants are kept where that is safe.
+	live one. Owners and grants are kept where that is safe. From the output of `pg\_dumpall`,
+	it loads the database named NAME, or the one that `*--database*` names.
 
 	Both commands print every difference from the original before they swap the databases. If
 	statements failed, they list them, and swap only after you confirm or with
@@ -1002,6 +1003,10 @@ remove a machine or data.
 	*--allow-errors*
 		For `app load`, `app restore` and `app alter *--locale*`: use the new database even if
 		some statements failed.
+
+	*--database* NAME
+		For `app load`: the database to take from the output of `pg\_dumpall` (default: the
+		application's name).
 
 	*--owner* ROLE
 		For `app load`: the role that gets the objects whose owner cannot be kept (default: the

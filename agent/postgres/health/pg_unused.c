@@ -47,7 +47,7 @@ enum column { KIND, BYTES, OID, N_ALL, APPLICATION, NAME, IS_KEPT };
     "     ELSE coalesce(" MARK("loading_for") ", " APPLICATION_BY_HASH ") END AS app" \
     "    FROM pg_catalog.pg_database d, LATERAL (VALUES (datname" SQL_MATCHES \
     "     '_(before|undone)_[0-9]{8}_[0-9]{6}$')) v (is_kept)" \
-    "    WHERE is_kept OR (datname" SQL_MATCHES "'^hawser_loading_[0-9a-f]{12}$') OFFSET 0) named" \
+    "    WHERE is_kept OR (datname" SQL_MATCHES "'^hawser_loading_[0-9a-f]{12}(_|$)') OFFSET 0) named" \
     "   WHERE app IS NOT NULL OR NOT is_kept) marked" \
     "  ORDER BY is_loading DESC, is_kept, oid LIMIT %d) oldest)"
 /* clang-format on */

@@ -41,7 +41,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     char *const text = scratch_text(data, len);
     struct script script = {.file = MUST(fmemopen(text, len, "r")), .allows_text = true};
-    struct foreign dump = {0};
+    struct foreign dump = {.cluster.wanted = "shop"};
     const char *rest = text;
     enum script_item item;
 

@@ -1,6 +1,15 @@
 #include "tools/hactl/app/discard.h"
 
+#include <poll.h>
+#include <stdlib.h>
+
+#include "base/command_name.h"
+#include "base/quote.h"
 #include "tools/hactl/app/pace.h"
+
+#define LOOK_MS 500
+#define REPORT_AFTER_MS 2000
+#define BLOCKED_MAX_MS 30000
 
 /* clang-format off */
 static const char IS_LARGE_SQL[] =
@@ -23,6 +32,15 @@ static const char PREPARE_SQL[] =
     "SET session_replication_role = replica; SET synchronous_commit = off; SET jit = off;"
     "SET lock_timeout = '1s'; SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
     " WHERE datname = current_database() AND pid <> pg_backend_pid()";
+
+static const char DROP_SQL[] =
+    "SELECT format('DROP DATABASE %I WITH (FORCE)', datname) FROM pg_database WHERE datname = $1";
+static const char IS_BLOCKED_SQL[] =
+    "SELECT FROM pg_stat_activity WHERE pid = $1::int AND wait_event = 'ProcSignalBarrier'";
+static const char BLOCKERS_SQL[] =
+    "SELECT 'Waiting up to 30 seconds to drop an unused database, until every server process has"
+    " answered' || coalesce('. The client reads nothing from these processes: ' ||"
+    " string_agg(pid::text, ', '), '') FROM pg_stat_activity WHERE wait_event = 'ClientWrite'";
 /* clang-format on */
 
 void
@@ -44,4 +62,59 @@ discard_tables(const struct app *app, const char *database)
         pace_run_each(&s, &control, PIECES_SQL);
     }
     sql_close(&s);
+}
+
+/* Returns whether the statement was cancelled. */
+static bool
+watch_drop(const struct app *app, const struct sql *control, const struct sql *watcher)
+{
+    int64_t blocked_ms = 0;
+    char pid[16];
+
+    (void)snprintf(pid, sizeof pid, "%d", PQbackendPID(control->conn));
+    while (sql_is_well(watcher) && PQconsumeInput(control->conn) == 1 &&
+           PQisBusy(control->conn) == 1 && blocked_ms < BLOCKED_MAX_MS) {
+        if (poll(&(struct pollfd){.fd = PQsocket(control->conn), .events = POLLIN}, 1, LOOK_MS) !=
+                0 ||
+            !sql_has_row(watcher, SQL(IS_BLOCKED_SQL, pid))) {
+            continue;
+        }
+        blocked_ms += LOOK_MS;
+        if (blocked_ms == REPORT_AFTER_MS) {
+            sql_print(watcher, app->change.context->err, SQL(BLOCKERS_SQL));
+        }
+    }
+    return blocked_ms >= BLOCKED_MAX_MS &&
+           sql_has_row(watcher, SQL("SELECT pg_cancel_backend($1::int)", pid));
+}
+
+void
+discard_database(const struct app *app, const struct sql *control, const char *database)
+{
+    char *drop = sql_text(control, SQL(DROP_SQL, database));
+    struct err ignored = {0};
+    struct sql_server server = app->primary;
+
+    if (*drop == '\0') {
+        free(drop);
+        return;
+    }
+    server.err = &ignored;
+    struct sql watcher = sql_open(&server, "postgres");
+
+    if (PQsendQuery(control->conn, drop) != 1) {
+        sql_take(control, NULL);
+    }
+    if (watch_drop(app, control, &watcher)) {
+        named_fprintf(app->change.context->err,
+                      "hactl: warning: the unused database %s still takes disk space. To drop it "
+                      "later, run: hactl app restore %s --finish\n",
+                      database,
+                      quote_shell(app->name).text);
+    }
+    for (PGresult *r; (r = PQgetResult(control->conn)) != NULL;) {
+        sql_take(control, r);
+    }
+    sql_close(&watcher);
+    free(drop);
 }

@@ -25,7 +25,7 @@ static const char NEXT_SQL[] =
 
 static const char CHOOSE_SQL[] =
     "SELECT set_config('hawser.extension', $1, false), set_config('hawser.schema', $2, false),"
-    " set_config('hawser.owner', pg_get_userbyid(datdba), false)"
+    " set_config('hawser.owner', coalesce(nullif($3, ''), pg_get_userbyid(datdba)), false)"
     " FROM pg_database WHERE datname = current_database()";
 
 /* Users fill these tables, and each dump writes to them. For other extensions' tables, see
@@ -77,7 +77,11 @@ extension_check(const struct sql *s, const char *name)
 /* A script's SET outlasts it, so each one has its own session. PostGIS's further scripts look for
  * what they require in the login's search path. */
 static void
-create_one(const struct app *app, const struct sql *in, const char *name, const char *schema)
+create_one(const struct app *app,
+           const struct sql *in,
+           const char *name,
+           const char *schema,
+           const char *owner)
 {
     const char *database = PQdb(in->conn);
     struct context login = *app->primary.context;
@@ -89,7 +93,7 @@ create_one(const struct app *app, const struct sql *in, const char *name, const 
     struct sql s = sql_open(&server, database);
     const bool is_for_cron = sql_has_row(&s, SQL(IS_FOR_CRON_SQL, name, app->name));
 
-    sql_run(&s, SQL(CHOOSE_SQL, name, schema));
+    sql_run(&s, SQL(CHOOSE_SQL, name, schema, owner));
     sql_run(&s, SQL("BEGIN;" SQL_TRIGGERS_OFF));
     if (is_for_cron) {
         sql_run(&s, SQL(RENAME_SQL, database, CRON_ACCEPTS));
@@ -104,14 +108,18 @@ create_one(const struct app *app, const struct sql *in, const char *name, const 
 }
 
 void
-extension_create(const struct app *app, const struct sql *s, const char *name, const char *schema)
+extension_create(const struct app *app,
+                 const struct sql *s,
+                 const char *name,
+                 const char *schema,
+                 const char *owner)
 {
     char *next;
 
     extension_check(s, name);
     while (*(next = sql_text(s, SQL(NEXT_SQL, name))) != '\0') {
         extension_check(s, next);
-        create_one(app, s, next, schema);
+        create_one(app, s, next, schema, owner);
         free(next);
     }
     free(next);
@@ -119,12 +127,12 @@ extension_create(const struct app *app, const struct sql *s, const char *name, c
 
 /* A lost connection also fails the next statement of the load, and ends it there. */
 static bool
-create_in_staging(struct staging *s, const char *name, const char *schema)
+create_in_staging(struct staging *s, const char *name, const char *schema, const char *owner)
 {
     struct err failure = s->app->err;
     char *path = sql_text(&s->superuser, SQL(PATH_SQL));
 
-    extension_create(s->app, &(struct sql){s->superuser.conn, &failure}, name, schema);
+    extension_create(s->app, &(struct sql){s->superuser.conn, &failure}, name, schema, owner);
     sql_run(&s->superuser, SQL(PATH_BACK_SQL, path));
     if (failure.code != HA_OK && sql_is_well(&s->superuser)) {
         report_add(&s->report, REPORT_OBJECT, "CREATE EXTENSION %s: %s", name, failure.text);
@@ -135,7 +143,9 @@ create_in_staging(struct staging *s, const char *name, const char *schema)
 }
 
 void
-extension_create_as_dumped(struct staging *staging, const struct script *statement)
+extension_create_as_dumped(struct staging *staging,
+                           const struct script *statement,
+                           const char *owner)
 {
     const size_t at = statement_has_at(statement, 2, "IF NOT EXISTS") ? 5 : 2;
     char name[STATEMENT_VALUE_MAX];
@@ -143,7 +153,7 @@ extension_create_as_dumped(struct staging *staging, const struct script *stateme
 
     (void)statement_value(statement, statement_find(statement, at + 1, "SCHEMA") + 1, schema);
     (void)create_in_staging(
-        staging, statement_value(statement, at, name), *schema != '\0' ? schema : "public");
+        staging, statement_value(statement, at, name), *schema != '\0' ? schema : "public", owner);
 }
 
 void
@@ -158,7 +168,7 @@ extension_copy_all(struct staging *staging)
     json_object_foreach(all, name, schema)
     {
         if (!sql_has_row(&staging->superuser, SQL(HAS_SQL, name)) &&
-            create_in_staging(staging, name, json_string_value(schema))) {
+            create_in_staging(staging, name, json_string_value(schema), staging->owner)) {
             report_add(&staging->report,
                        REPORT_DIFFERENCE,
                        "The extension %s of the live database is kept, although the dump lacks it",

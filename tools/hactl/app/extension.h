@@ -10,13 +10,19 @@
 /* Refuses one that the server lacks. */
 void extension_check(const struct sql *s, const char *name);
 
-/* With those that it requires. One that exists stays where it is. */
-void
-extension_create(const struct app *app, const struct sql *s, const char *name, const char *schema);
+/* With those that it requires. One that exists stays where it is. `owner` gets a trusted
+ * extension, and the use of its tables; "" is the owner of the database. */
+void extension_create(const struct app *app,
+                      const struct sql *s,
+                      const char *name,
+                      const char *schema,
+                      const char *owner);
 
 /* The same for a dump's CREATE EXTENSION, of which only the two names are used. A failure goes
  * into the report. */
-void extension_create_as_dumped(struct staging *staging, const struct script *statement);
+void extension_create_as_dumped(struct staging *staging,
+                                const struct script *statement,
+                                const char *owner);
 
 /* The same for each extension that only the model has. */
 void extension_copy_all(struct staging *staging);

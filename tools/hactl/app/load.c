@@ -32,7 +32,8 @@ static const char CONTENT_SQL[] =
     "SELECT classid, objid FROM pg_depend WHERE refclassid = 'pg_namespace'::regclass"
     "  AND objid >= 16384 AND classid <> 'pg_extension'::regclass"
     " UNION SELECT classid, objid FROM pg_shdepend JOIN pg_database d ON d.oid = dbid"
-    "  WHERE datname = current_database() AND (deptype, refobjid) = ('o', datdba)"
+    "  WHERE datname = current_database() AND deptype = 'o'"
+    "  AND refobjid = (SELECT datdba FROM pg_database WHERE datname = $1)"
     "  AND classid NOT IN ('pg_extension'::regclass, 'pg_default_acl'::regclass)"
     " UNION SELECT tableoid, oid FROM pg_largeobject_metadata"
     " EXCEPT SELECT classid, objid FROM pg_depend WHERE deptype = 'e'"
@@ -59,7 +60,7 @@ is_empty(const struct app *app, const char *database)
 
     server.err = &err;
     struct sql s = sql_open(&server, database);
-    const bool has_content = sql_has_row(&s, SQL(CONTENT_SQL));
+    const bool has_content = sql_has_row(&s, SQL(CONTENT_SQL, app->name));
 
     sql_close(&s);
     return !has_content && err.code == HA_OK;
@@ -73,13 +74,9 @@ replace_live(struct app *app, struct staging *staging, struct sql *live, const c
     sql_close(live);
     report_confirm(&staging->report, app, staging->name);
     char *former = swap_in(app, staging->name, "before");
-    struct err of_drop = {0};
-    const struct sql control = {app->control.conn, &of_drop};
 
-    if (is_empty(app, former)) {
-        sql_run_each(
-            &control, &control, SQL("SELECT format('DROP DATABASE %I', $1::text)", former));
-        former[of_drop.code == HA_OK ? 0 : strlen(former)] = '\0';
+    if (is_empty(app, former) && staging_give_up(app, former)) {
+        former[0] = '\0';
     }
     swap_tell(app, state, former);
     staging_remove(app);
@@ -129,7 +126,6 @@ app_load(struct app *app)
     unpack_begin(&dump, fd, pg_restore, &app->err);
     struct sql live = sql_open(&app->primary, app->name);
 
-    staging_remove(app);
     staging_begin(&staging, app, &live);
     foreign_load(&staging, dump.sql);
     unpack_end(&dump, &app->err);
@@ -203,7 +199,7 @@ app_alter(struct app *app)
 
     app->has_changed = app->err.code == HA_OK;
     for (int i = 0; i < o->app.n_extensions; i++) {
-        extension_create(app, &live, o->app.extensions[i], "public");
+        extension_create(app, &live, o->app.extensions[i], "public", "");
     }
     sql_close(&live);
     tls_apply(app);

@@ -111,7 +111,7 @@ create_extension(struct loader *l)
     }
     if (*owner == '\0' || !runner_try(r, &l->staging->loader)) {
         r->state[0] = '\0';
-        extension_create_as_dumped(l->staging, &r->script);
+        extension_create_as_dumped(l->staging, &r->script, PQuser(l->staging->superuser.conn));
     }
     extension_load_libraries(&l->staging->loader);
     free(owner);
@@ -149,9 +149,6 @@ run_statement(struct loader *l)
     } else if (statement_is_one_of(&r->script, WITHOUT_CODE) && !l->is_grantor) {
         (void)runner_try(r, &l->staging->superuser);
     } else {
-        if (!statement_begins(&r->script, "CREATE SCHEMA")) {
-            staging_hand_over(l->staging);
-        }
         run_as_owner(l);
     }
     runner_report_failure(r);

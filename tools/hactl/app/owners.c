@@ -101,14 +101,17 @@ owners_decide(struct owners *o, struct staging *s)
 {
     const char *chosen = s->app->change.context->options.app.owner;
     const char *successor = chosen != NULL && !o->has_unnamed_objects ? chosen : s->owner;
-    const json_t *unused;
+    const json_t *decided;
     const char *name;
 
     find_main_owner(o, s);
     const bool is_renamed = is_renamed_application(o, s);
 
-    json_object_foreach(o->successors, name, unused)
+    json_object_foreach(o->successors, name, decided)
     {
+        if (json_is_string(decided)) {
+            continue;
+        }
         char *objection = owners_objection(s, name);
         const char *why = strcmp(name, successor) == 0 ? ""
                           : o->has_unnamed_objects
@@ -128,12 +131,6 @@ owners_decide(struct owners *o, struct staging *s)
         (void)json_object_set_new_nocheck(
             o->successors, name, json_string_nocheck(*why != '\0' ? successor : name));
         free(objection);
-    }
-    if (json_object_size(o->successors) == 0) {
-        report_add(&s->report,
-                   REPORT_DIFFERENCE,
-                   "All objects belong to %s, because the dump names no owners",
-                   s->owner);
     }
 }
 

@@ -21,7 +21,7 @@ struct owners {
 /* Returns "" if the dump may act as that role, and otherwise the reason. To be freed. */
 char *owners_objection(const struct staging *staging, const char *role);
 
-/* After the last statement of the dump. Reports each owner that is replaced. */
+/* Decides for the owners that have no successor yet. Reports each one that is replaced. */
 void owners_decide(struct owners *o, struct staging *staging);
 
 /* The role that stands for `role` in grants and policies. */

@@ -99,7 +99,6 @@ properties_take_locale(struct properties *p, struct runner *r)
                        is_chosen ? "that was chosen for it" : "this server lacks the dump's locale",
                        quote_shell(s->app->name).text);
         }
-        staging_hand_over(s);
     }
     free(locale);
     free(of_dump);

@@ -6,6 +6,7 @@
 #include "base/quote.h"
 #include "base/reader_key.h"
 #include "tools/hactl/app/reader_rights.h"
+#include "tools/hactl/app/swap.h"
 #include "tools/hactl/gateway/query.h"
 #include "tools/hactl/gateway/uri.h"
 #include "trust/requests/http_auth.h"
@@ -31,8 +32,8 @@ static const char REFUSALS_SQL[] =
     "  AND (rolcanlogin OR rolsuper OR rolcreaterole OR rolcreatedb OR rolreplication"
     "   OR rolbypassrls OR EXISTS (SELECT FROM pg_auth_members WHERE r.oid IN (roleid, member))"
     "   OR EXISTS (SELECT FROM pg_shdepend WHERE refobjid = r.oid AND (deptype = 'o'"
-    "    OR dbid <> 0 AND dbid NOT IN (SELECT oid FROM pg_database WHERE datdba ="
-    "     (SELECT datdba FROM pg_database WHERE datname = $1)))))";
+    "    OR dbid <> 0 AND dbid NOT IN (SELECT d.oid" SWAP_KEPT " UNION SELECT oid FROM pg_database"
+    "     WHERE datdba = (SELECT datdba FROM pg_database WHERE datname = $1)))))";
 
 static const char KEY_SQL[] =
     "SELECT format('CREATE ROLE " READER_KEY_ROLE " PASSWORD %L', $1::text)"

@@ -18,10 +18,12 @@ static const char HAS_PRIVILEGES_SQL[] =
 #define WAS_ADMITTED_SQL "SELECT" OF_THE_ROLE " AND (dbid = " THE_DATABASE \
     " OR (classid, objid) = ('pg_database'::regclass, " THE_DATABASE ")) LIMIT 1"
 
-/* $1: the role; $2, $3: what precedes and follows the statements of each transaction. Of a
- * superuser's objects, the role gets only those that the application can read. */
+/* $1: the role; $2, $3: what precedes and follows the statements of each transaction; $4: the
+ * application. Of a superuser's objects, the role gets only those that the application can read. */
 static const char GRANTS_SQL[] =
-    "WITH d AS (SELECT * FROM pg_database WHERE datname = current_database()),"
+    "WITH d (datacl, datdba) AS (SELECT datacl, coalesce((SELECT datdba FROM pg_database"
+    "  WHERE datname = $4), to_regrole(quote_ident($4))::oid, datdba)"
+    "  FROM pg_database WHERE datname = current_database()),"
     " plain AS (SELECT oid FROM pg_roles WHERE NOT rolsuper AND rolname !~ '^(pg_|hawser_)'"
     "  AND rolname <> $1::name),"
     " schemas AS (SELECT n.* FROM pg_namespace n, d WHERE nspname !~ '^(pg_|information_schema$)'"
@@ -118,7 +120,7 @@ reader_rights_grant(const struct app *app, const char *role, bool is_new)
     struct sql s = open_database(&app->primary, app->name);
 
     if (is_new || !sql_has_row(&s, SQL(WAS_ADMITTED_SQL, role))) {
-        sql_run_each(&s, &s, SQL(GRANTS_SQL, role, SQL_TRIGGERS_OFF, SQL_TRIGGERS_BACK));
+        sql_run_each(&s, &s, SQL(GRANTS_SQL, role, SQL_TRIGGERS_OFF, SQL_TRIGGERS_BACK, app->name));
         reader_rights_allow_connection(app, role, app->name, true);
     }
     sql_close(&s);
@@ -149,7 +151,7 @@ reader_rights_carry(const struct app *app, const char *role, const char *databas
                       role,
                       of_live.text);
     } else if (!sql_has_row(&s, SQL(HAS_PRIVILEGES_SQL, role))) {
-        sql_run_each(&s, &s, SQL(GRANTS_SQL, role, SQL_TRIGGERS_OFF, SQL_TRIGGERS_BACK));
+        sql_run_each(&s, &s, SQL(GRANTS_SQL, role, SQL_TRIGGERS_OFF, SQL_TRIGGERS_BACK, app->name));
     }
     if (*allowed != '\0') {
         sql_run_each(&s, &s, SQL(REVOKES_SQL, role, SQL_TRIGGERS_OFF, SQL_TRIGGERS_BACK, allowed));

@@ -326,6 +326,13 @@ runner_try_as_superuser(struct runner *r, const char *owner)
     return is_done && sql_is_well(superuser);
 }
 
+void
+runner_skip_rows(struct runner *r)
+{
+    while (r->is_copy && read_rows(r)) {
+    }
+}
+
 /* A dump has a COPY for each table of an extension, even if users have added no rows to it. */
 void
 runner_report_failure(struct runner *r)
@@ -335,8 +342,7 @@ runner_report_failure(struct runner *r)
     if (r->state[0] == '\0') {
         return;
     }
-    while (r->is_copy && read_rows(r)) {
-    }
+    runner_skip_rows(r);
     if (!r->is_copy) {
         report_add(
             report, r->fills_table ? REPORT_ROWS : REPORT_OBJECT, "%s: %s", r->title, r->message);

@@ -53,6 +53,9 @@ bool runner_try_as_superuser(struct runner *r, const char *owner);
 /* The statement has failed with one of these states, and can be tried again. */
 bool runner_failed_with(const struct runner *r, const char *states);
 
+/* Does nothing unless the statement is a COPY. */
+void runner_skip_rows(struct runner *r);
+
 /* If the statement has failed, adds it to the report and skips its rows. */
 void runner_report_failure(struct runner *r);
 

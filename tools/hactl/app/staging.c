@@ -9,11 +9,11 @@
 #include "tools/hactl/app/pace.h"
 #include "tools/hactl/gateway/query.h"
 #include "trust/requests/http_auth.h"
-#include "trust/secrets/loader_login.h"
 
 /* clang-format off */
 #define NAME_OF_STAGING \
-    "'hawser_loading_' || left(encode(sha256(convert_to($1, 'UTF8')), 'hex'), 12)"
+    "'" LOADER_PREFIX "' || left(encode(sha256(convert_to($1, 'UTF8')), 'hex'), 12)"
+#define HOLDER "$1 || '_owner'"
 #define OF_MODEL " FROM pg_database d WHERE datname = current_database()"
 
 /* The columns of the locale differ between the majors. */
@@ -50,14 +50,15 @@ static const char MARK_SQL[] =
 
 static const char ROLE_SQL[] =
     "SELECT (SELECT 'CREATE ROLE " LOADER_GROUP "' WHERE to_regrole('" LOADER_GROUP "') IS NULL),"
-    " format('CREATE ROLE %1$I IN ROLE " LOADER_GROUP ";"
-    "  REVOKE ALL ON DATABASE %1$I FROM PUBLIC; GRANT ALL ON DATABASE %1$I TO %1$I;"
-    "  GRANT CREATE ON DATABASE %1$I TO %2$I; ALTER DATABASE %1$I ALLOW_CONNECTIONS true',"
-    "  $1::text, $2::text)";
+    " format('CREATE ROLE %1$I IN ROLE " LOADER_GROUP "; CREATE ROLE %3$I ROLE %1$I, %2$I;"
+    "  ALTER DATABASE %1$I OWNER TO %3$I; REVOKE ALL ON DATABASE %1$I FROM PUBLIC;"
+    "  GRANT ALL ON DATABASE %1$I TO %1$I; GRANT CREATE ON DATABASE %1$I TO %2$I;"
+    "  ALTER DATABASE %1$I ALLOW_CONNECTIONS true', $1::text, $2::text, " HOLDER ")";
 
 static const char GRANTS_SQL[] =
     "SELECT format('ALTER DATABASE %1$I CONNECTION LIMIT %2$s;"
-    "  REVOKE ALL ON DATABASE %1$I FROM %3$s', $1::text, datconnlimit, datdba::regrole),"
+    "  REVOKE ALL ON DATABASE %1$I FROM %3$s, %4$I', $1::text, datconnlimit, datdba::regrole,"
+    "  " HOLDER "),"
     " (SELECT string_agg(format('GRANT %s ON DATABASE %I TO %s %s', privilege_type, $1,"
     "   coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'),"
     "   CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END), ';')"
@@ -77,14 +78,18 @@ static const char TABLES_SQL[] =
 static const char RENAME_SQL[] =
     "SELECT format('ALTER DATABASE %1$I RENAME TO %2$I; ALTER DATABASE %2$I SET " STAGING_MARK
     " = %3$L', $1::text, $2::text, $3::text)";
-static const char DROP_SQL[] =
-    "SELECT format('DROP DATABASE %I WITH (FORCE)', datname) FROM pg_database"
-    " WHERE datname IN ($1, $2)";
 
-static const char REMOVE_SQL[] =
-    "SELECT format('DROP DATABASE IF EXISTS %I WITH (FORCE)', name),"
-    " (SELECT format('DROP OWNED BY %1$I; DROP ROLE %1$I', name) FROM pg_roles"
-    "  WHERE rolname = name) FROM concat(" NAME_OF_STAGING ") name";
+/* $1 is the name of the staging database. */
+static const char SET_ASIDE_SQL[] =
+    "SELECT format('ALTER DATABASE %I RENAME TO %I', datname, $1::text || '_' || oid)"
+    " FROM pg_database WHERE datname = $1"
+    " UNION ALL SELECT format('ALTER ROLE %1$I NOLOGIN; ALTER ROLE %1$I RENAME TO %2$I', rolname,"
+    "  $1 || '_' || oid) FROM pg_roles WHERE rolname IN ($1, " HOLDER ")";
+static const char NEXT_UNUSED_SQL[] =
+    "SELECT min(datname::text) FROM pg_database WHERE starts_with(datname, $1) AND datname > $2::name";
+static const char DROP_ROLES_SQL[] =
+    "SELECT format('DROP OWNED BY %1$I; DROP ROLE %1$I', rolname) FROM pg_roles"
+    " WHERE starts_with(rolname, $1)";
 /* clang-format on */
 
 static void
@@ -166,12 +171,29 @@ open_sessions(struct staging *s)
     staging_reconnect(s);
 }
 
+static void
+end_sessions_in(const struct sql *control, const char *database)
+{
+    sql_run(
+        control,
+        SQL("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = $1", database));
+}
+
+static void
+set_aside(const struct app *app, const char *name)
+{
+    discard_tables(app, name);
+    end_sessions_in(&app->control, name);
+    sql_run_each(&app->control, &app->control, SQL(SET_ASIDE_SQL, name));
+}
+
 void
 staging_begin(struct staging *s, const struct app *app, const struct sql *model)
 {
     *s = (struct staging){.app = app, .model = model};
     keep_name(s->name, sql_text(&app->control, SQL("SELECT " NAME_OF_STAGING, app->name)));
     keep_name(s->owner, sql_text(model, SQL("SELECT pg_get_userbyid(datdba)" OF_MODEL)));
+    set_aside(app, s->name);
     create_database(s, &app->control, "");
     open_sessions(s);
 }
@@ -179,12 +201,12 @@ staging_begin(struct staging *s, const struct app *app, const struct sql *model)
 bool
 staging_change_locale(struct staging *s, const char *locale)
 {
-    struct err refusal = s->app->err;
-
     sql_close(&s->loader);
     sql_close(&s->superuser);
-    staging_remove(s->app);
-    s->is_handed_over = false;
+    set_aside(s->app, s->name);
+    s->has_grants = false;
+    struct err refusal = s->app->err;
+
     create_database(s, &(struct sql){s->app->control.conn, &refusal}, locale);
     if (refusal.code != HA_OK) {
         create_database(s, &s->app->control, "");
@@ -199,12 +221,9 @@ staging_become(struct staging *s, const char *role)
     if (strcmp(s->acting, role) == 0) {
         return;
     }
-    /* The database's owner is the only member that this role can have. */
+    /* This role can have no other members than those of the database's owner. */
     const bool is_implicit = strcmp(role, "pg_database_owner") == 0;
 
-    if (is_implicit) {
-        staging_hand_over(s);
-    }
     sql_run_each(
         &s->superuser,
         &s->superuser,
@@ -227,22 +246,8 @@ staging_give_to(const struct staging *s, const char *role)
 }
 
 void
-staging_hand_over(struct staging *s)
-{
-    if (!s->is_handed_over) {
-        s->is_handed_over = true;
-        sql_run_each(&s->app->control,
-                     &s->app->control,
-                     SQL("SELECT format('ALTER DATABASE %I OWNER TO %I', $1::text, $2::text)",
-                         s->name,
-                         s->owner));
-    }
-}
-
-void
 staging_copy_grants(struct staging *s)
 {
-    staging_hand_over(s);
     if (!s->has_grants) {
         s->has_grants = true;
         sql_run_each(s->model, &s->app->control, SQL(GRANTS_SQL, s->name));
@@ -268,7 +273,6 @@ staging_dismiss_loader(struct staging *s)
 void
 staging_end(struct staging *s)
 {
-    staging_hand_over(s);
     staging_dismiss_loader(s);
     sql_run(&s->superuser, SQL("SET search_path = pg_catalog; SET synchronous_commit = off"));
     pace_run_each(&s->superuser, &s->app->control, TABLES_SQL);
@@ -281,11 +285,28 @@ staging_remove(const struct app *app)
 {
     struct err ignored = {0};
     const struct sql control = {app->control.conn, &ignored};
-    char *name = sql_text(&control, SQL("SELECT " NAME_OF_STAGING, app->name));
+    char prefix[SQL_NAME_MAX];
+    char name[SQL_NAME_MAX] = "";
 
-    discard_tables(app, name);
-    sql_run_each(&control, &control, SQL(REMOVE_SQL, app->name));
-    free(name);
+    keep_name(prefix, sql_text(&control, SQL("SELECT " NAME_OF_STAGING, app->name)));
+    do {
+        keep_name(name, sql_text(&control, SQL(NEXT_UNUSED_SQL, prefix, name)));
+        discard_tables(app, name);
+        discard_database(app, &control, name);
+    } while (*name != '\0');
+    sql_run_each(&control, &control, SQL(DROP_ROLES_SQL, prefix));
+}
+
+bool
+staging_give_up(const struct app *app, const char *database)
+{
+    struct err err = app->err;
+    const struct sql control = {app->control.conn, &err};
+    char staging[SQL_NAME_MAX];
+
+    keep_name(staging, sql_text(&control, SQL("SELECT " NAME_OF_STAGING, app->name)));
+    sql_run_each(&control, &control, SQL(RENAME_SQL, database, staging, app->name));
+    return err.code == HA_OK;
 }
 
 /* A session that arrives in between prevents the renaming, and the database is dropped whole. */
@@ -296,15 +317,11 @@ staging_discard_each(const struct app *app, const char *const *statement)
     char *name;
 
     while (*(name = sql_text(&app->control, statement)) != '\0') {
-        struct err ignored = {0};
-        const struct sql control = {app->control.conn, &ignored};
+        end_sessions_in(&app->control, name);
+        const bool is_renamed = staging_give_up(app, name);
 
-        sql_run(
-            &control,
-            SQL("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = $1", name));
-        sql_run_each(&control, &control, SQL(RENAME_SQL, name, staging, app->name));
         discard_tables(app, staging);
-        sql_run_each(&app->control, &app->control, SQL(DROP_SQL, name, staging));
+        discard_database(app, &app->control, is_renamed ? staging : name);
         free(name);
     }
     free(name);

@@ -8,6 +8,7 @@
 #include "tools/hactl/app/reader.h"
 
 #define N_TRIES 3
+#define ACCESS_MARK "hawser.former_access" /* JSON, with the OIDs of the owner and the grantees */
 
 /* clang-format off */
 static const char OBSTACLES_SQL[] =
@@ -54,11 +55,40 @@ static const char AHEAD_SQL[] =
     " WHERE NOT cycle AND value::int8 BETWEEN min_value AND max_value AND coalesce(CASE"
     "  WHEN increment_by > 0 THEN last_value < value::int8 ELSE last_value > value::int8 END, true)";
 
+/* The superuser takes the database $1, and no other role can connect to it any more. */
+static const char CLOSE_SQL[] =
+    "SELECT format('ALTER DATABASE %1$I SET " ACCESS_MARK " = %2$L;"
+    "  ALTER DATABASE %1$I OWNER TO CURRENT_USER; REVOKE ALL ON DATABASE %1$I FROM %3$s CASCADE',"
+    " datname, json_build_object('owner', datdba, 'grants',"
+    "  coalesce(json_agg(a) FILTER (WHERE grantee IS NOT NULL), '[]')),"
+    " coalesce(string_agg(DISTINCT nullif(grantee, 0)::regrole::text, ', ') || ', ', '') || 'PUBLIC')"
+    " FROM pg_database LEFT JOIN aclexplode(coalesce(datacl, acldefault('d', datdba))) a ON true"
+    " WHERE datname = $1 GROUP BY datname, datdba";
+
+/* A staging database goes from its holder to the application, and a kept one gets its owner and
+ * its grants back. A database that a release before 0.7.0 has kept was never closed. */
+static const char OPEN_SQL[] =
+    "SELECT format('ALTER DATABASE %I OWNER TO %s', datname, role.oid::regrole),"
+    " (SELECT format('REVOKE ALL ON DATABASE %I FROM %s', datname, role.oid::regrole)"
+    "  WHERE mark IS NOT NULL),"
+    " (SELECT string_agg(format('GRANT %s ON DATABASE %I TO %s %s', privilege_type, datname,"
+    "   coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'),"
+    "   CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END), ';')"
+    "  FROM json_to_recordset(mark->'grants') g (grantee oid, privilege_type text, is_grantable bool)"
+    "  WHERE privilege_type IN ('CONNECT', 'CREATE', 'TEMPORARY')"
+    "  AND (grantee = 0 OR grantee IN (SELECT oid FROM pg_roles)))"
+    " FROM pg_database d LEFT JOIN LATERAL (SELECT substr(s, strpos(s, '=') + 1)::json"
+    "  FROM pg_db_role_setting, unnest(setconfig) s WHERE setdatabase = d.oid AND setrole = 0"
+    "  AND starts_with(s, '" ACCESS_MARK "=')) m (mark) ON true"
+    " JOIN pg_roles role ON role.oid = coalesce((mark->>'owner')::oid, " STAGING_OWNER ")"
+    " WHERE datname = $1";
+
 static const char MARK_SQL[] =
     "SELECT format('ALTER DATABASE %I RESET %s', datname, name)"
     "  FROM pg_database d JOIN pg_db_role_setting ON setdatabase = d.oid AND setrole = 0,"
     "  unnest(setconfig) setting, split_part(setting, '=', 1) name WHERE datname = $1"
-    "  AND name IN ('hawser.former_name', '" STAGING_MARK "', 'timescaledb.restoring')"
+    "  AND name IN ('hawser.former_name', '" ACCESS_MARK "', '" STAGING_MARK "',"
+    "   'timescaledb.restoring')"
     " UNION ALL SELECT format('ALTER DATABASE %I SET hawser.former_name = %L', $2::text, $1)"
     "  WHERE $2 <> ''";
 
@@ -194,9 +224,11 @@ rename_both(const struct app *app, const char *other, const char *former)
         sql_close(&s.other);
     }
     rename_database(&s, other, app->name);
+    sql_run_each(&s.control, &s.control, SQL(OPEN_SQL, app->name));
     sql_run_each(&s.control, &s.control, SQL(MARK_SQL, app->name, former));
     if (*former != '\0') {
         reader_shut_out(app, former);
+        sql_run_each(&s.control, &s.control, SQL(CLOSE_SQL, former));
     }
     sql_close(&s.watcher);
     if (!sql_is_well(&s.control)) {

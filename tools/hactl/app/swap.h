@@ -4,6 +4,9 @@
  * One transaction renames both, and nothing is committed before it. So an interruption leaves the
  * live database as it was, and a declared one is never missing. Meanwhile new sessions wait for
  * the transaction's lock (fence/ha_fence/access/databases.c).
+ *
+ * A kept database belongs to the superuser and admits nobody else, because an application that
+ * found it would repeat old jobs, such as sending an invoice.
  */
 #ifndef HA_HACTL_APP_SWAP_H
 #define HA_HACTL_APP_SWAP_H

@@ -53,7 +53,8 @@ choose(const struct options *o)
 
     if (n_of_restore != (strcmp(word, "restore") == 0) || alters != (strcmp(word, "alter") == 0) ||
         (o->is_dry_run && !alters) || (o->app.drops_data && strcmp(word, "remove") != 0) ||
-        (o->app.allows_errors && !fills) || (o->app.owner != NULL && strcmp(word, "load") != 0) ||
+        (o->app.allows_errors && !fills) ||
+        ((o->app.owner != NULL || o->app.dumped_database != NULL) && strcmp(word, "load") != 0) ||
         (o->app.demands_tls && (o->app.forgoes_tls || !alters)) || o->is_read_only != is_url ||
         (o->app.renews_password && !is_url) ||
         (o->app.connection_limit != NULL && strcmp(word, "add") != 0 && !is_url)) {

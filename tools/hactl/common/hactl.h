@@ -84,6 +84,7 @@ struct app_options {
     int n_extensions;
     const char *connection_limit;
     const char *owner;
+    const char *dumped_database;
     bool drops_data;
     bool renews_password;
     bool allows_errors;

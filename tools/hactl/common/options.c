@@ -283,6 +283,7 @@ static const struct option_row ROWS[] = {
     {"read-only", 0, NULL, "/app", IN(is_read_only), "For `app url`: create the read-only login, if it does not exist yet."},
     {"new", 0, NULL, SOME, IN(app.renews_password), "For `app url`: change the password of the read-only login."},
     {"allow-errors", 0, NULL, SOME, IN(app.allows_errors), "For `app load`, `app restore` and `app alter --locale`: use the new database even if some statements failed."},
+    {"database", 0, "NAME", "/app", IN(app.dumped_database), "For `app load`: the database to take from the output of `pg_dumpall` (default: the application's name)."},
     {"owner", 0, "ROLE", SOME, IN(app.owner), "For `app load`: the role that gets the objects whose owner cannot be kept (default: the application's role)."},
     {"no-tls", 0, NULL, SOME, IN(app.forgoes_tls), "For `app add` and `app alter`: let the role connect without TLS."},
     {"tls", 0, NULL, SOME, IN(app.demands_tls), "For `app alter`: require TLS from the role again."},
