@@ -46,7 +46,8 @@ def shared(run):
         lab.gateways[0].env["PGPOOL_USERS_FILE"] = f"{lab.dir}/secrets/users"
         lab.start()
         p = wait_settled(lab)
-        p.sql(f"CREATE ROLE app LOGIN PASSWORD $p${APP}$p$", "CREATE DATABASE shop OWNER app")
+        p.sql(f"CREATE ROLE app LOGIN PASSWORD $p${APP}$p$", "CREATE DATABASE shop OWNER app",
+              "GRANT hawser_without_tls TO app")  # node-postgres has no TLS by default
         p.sql("CREATE TABLE rounds (id serial, driver text, "
               "server text DEFAULT host(inet_server_addr()))", user="app", database="shop")
         lab.start_gateways()

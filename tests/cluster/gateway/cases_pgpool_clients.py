@@ -566,7 +566,7 @@ def a_warning_during_a_login_locks_nobody_out_of_pgpool(_run, lab):
             f"UPDATE pg_database SET datcollversion = {version} WHERE datname = 'warning'")
         wait_replayed(lab)
 
-    lab.nodes[0].sql("CREATE ROLE warned LOGIN PASSWORD 'x'",
+    lab.nodes[0].sql("CREATE ROLE warned LOGIN PASSWORD 'x' IN ROLE hawser_without_tls",
                      "ALTER ROLE warned SET default_text_search_config = 'nowhere.none'",
                      f"ALTER ROLE warned SET role = '{'r' * 63}'",
                      "CREATE DATABASE warning TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE en")

@@ -69,7 +69,7 @@ def all_members_get_other_addresses_and_keep_everything(run):
     succeeds(lab, "settings", "set", "HA_SYNC=quorum", "work_mem=16MB")
     succeeds(lab, "settings", "set", "work_mem=7MB", "--on", "n3")
     succeeds(lab, "tags", "set", "n3", "priority=7")
-    succeeds(lab, "hba", "add", f"host all barred {labs.NET}.1/32 reject")
+    succeeds(lab, "hba", "add", f"host all barred {labs.NET}.1/32 reject # direct only")
     succeeds(lab, "switchover", "n2")
     before = wait_settled(lab).status()
     readdress(lab, {n: 100 + n.number for n in lab.nodes})

@@ -21,6 +21,7 @@ host all md5_app,md5_other,scram_app all md5
 host all by_password all password
 host all trusted all trust # without password
 host all banned all reject
+host all all all scram-sha-256
 """
 APPS = ["by_database", "md5_app", "scram_app"]
 ROLES = [*APPS, "by_rule", "by_group", "by_family", "by_password", "elsewhere", "tls_preferred",

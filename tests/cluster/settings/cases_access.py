@@ -113,7 +113,8 @@ def ldap_certificates_and_a_backup_host_log_in_by_declared_lines(run):
                     "host all lena all reject",
                     "hostssl all carl all cert map=staff",
                     "hostgssenc all kim all gss include_realm=0",
-                    f"hostssl replication backup {CLIENT}/32 scram-sha-256")
+                    f"hostssl replication backup {CLIENT}/32 scram-sha-256",
+                    "hostssl all postgres all scram-sha-256")
 
         for node in lab.nodes:
             wait_let_in(node, "lena", "from-the-directory")

@@ -132,7 +132,7 @@ def a_secret_is_in_no_answer_log_or_audit(run):
     lab = run.shared()
     secret = "only-ldap-knows"
     line = f"host doc doc 10.9.0.0/16 ldap ldapserver=h ldapbasedn=b ldapbindpasswd={secret}"
-    other = "host doc doc 10.8.0.0/16 reject"
+    other = "host doc doc all reject"
     with taken_back(run):
         said = apply(run, f"{run.hactl('settings', 'show')}[hba]\n{line}\n{other}\n")
         said += run.hactl("settings", "set", f"doc.secret={secret}")

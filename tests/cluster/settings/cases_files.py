@@ -24,7 +24,7 @@ postgresql:
     wal_log_hints: 'on'
   pg_hba:
   - '# ours'
-  - host all intern 10.0.0.0/24 reject
+  - host all intern all reject
   use_pg_rewind: true
   use_slots: true
 retry_timeout: 10

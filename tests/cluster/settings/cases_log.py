@@ -171,6 +171,7 @@ def has_severities(found, form):
 def every_form_of_the_log_keeps_its_severities(run):
     lab = run.cluster(nodes=1, env={"HA_LOG_LEVEL": "warn", "HA_LOG_FORMAT": "json"})
     node = lab.nodes[0]
+    lab.hactl("settings", "set", "log_min_error_statement=error", check=True)
     say(node)
     has_severities(levels(node.log_text), "stderr")
 

@@ -85,6 +85,7 @@ def after_an_import_the_same_logins_succeed_as_at_the_source(run):
     for server in source, node:
         server.sql(ROLES)
         server.sql("CREATE DATABASE app")
+    node.sql("GRANT hawser_without_tls TO app, kim")  # as the import of the data does
     for seed in range(40 if run.is_full else len(SHAPES)):
         rng = random.Random(seed)
         rules = rng.sample(rules, len(rules) // 2) + [draw_rule(rng) for _ in range(4)]

@@ -83,7 +83,8 @@ def an_import_that_is_refused_or_dry_changes_nothing(run):
     local = put(run, "yml", "postgresql: {pg_hba: ['host all all ::1/128 md5']}")
     has_all(run.hactl("settings", "import", "--dry-run", local), "change is valid",
             "+ host all all all reject")
-    has_all(run.hactl("hba", "load", "--dry-run", "-", input="local all all peer"), "remote ones")
+    has_all(run.hactl("hba", "load", "--dry-run", "-", input="local all all peer"),
+            "+ host all all all reject")
     has_all(run.hactl("edit-config", "--apply", f"{FILES}/playbook.yml", status=4),
             "warning: ttl=30s", "hactl settings import")
     check(document(run) == before, "something was declared")
