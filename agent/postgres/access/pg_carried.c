@@ -1,5 +1,6 @@
 #include "agent/postgres/access/pg_carried.h"
 
+#include <errno.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -91,10 +92,13 @@ pg_carried_mark_restored(const struct postgres *pg, const char *data, struct err
     json_t *file = load(path, &rc);
     enum carried_outcome proposal = CARRIED_TAKEN;
 
+    if (file == NULL && rename(path, kept) != 0 && errno != ENOENT) {
+        return err_set(
+            err, HA_EFAILED, "cannot rename the unreadable %s: %s", path, strerror(errno));
+    }
     if (file == NULL) {
         proposal = rc == HA_ENOTFOUND ? CARRIED_ABSENT : CARRIED_UNREADABLE;
         file = MUST(json_pack("{s:[]}", "entries"));
-        (void)rename(path, kept);
     } else if (carried_awaits_owner(carried_outcome_of_code(text_at(file, "restore")))) {
         proposal = CARRIED_UNREADABLE; /* the backup's own cluster had no rules yet */
     }
